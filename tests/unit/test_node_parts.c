@@ -97,7 +97,7 @@ static void the_cache_lets_go_of_what_is_settled(void **state)
 static void *publish(void *context)
 {
     for (uint64_t i = 1; i <= PUBLISHED; i++)
-        lease_publish(context, &(struct lease_value){i, 2 * i, 3 * i});
+        lease_publish(context, &(struct lease_value){i, 2 * i, 3 * i, 4 * i});
     return NULL;
 }
 
@@ -117,6 +117,7 @@ static void a_loaded_lease_is_one_that_was_published(void **state)
         assert_true(value.end_us >= last);
         assert_int_equal(value.commit_index, 2 * value.end_us);
         assert_int_equal(value.clock_ms, 3 * value.end_us);
+        assert_int_equal(value.clock_at_us, 4 * value.end_us);
         last = value.end_us;
     }
     pthread_join(thread, NULL);
