@@ -23,6 +23,7 @@
 #define HURRY_MAX 10     /* 2^this times snapshot-rate */
 #define OFFER_AGAIN 5    /* election timeouts without progress */
 #define GIVE_UP 50       /* election timeouts without a word */
+#define GIVE_WAY 10      /* the same, while another peer waits for a snapshot */
 #define REFUSED_MAX 5    /* a peer that refuses waits 2, 4 ... 2^this election timeouts */
 #define LINGER 30        /* election timeouts that the peer has to go on behind the snapshot */
 
@@ -91,6 +92,11 @@ static void tell_core(struct consensus *c, raft_node node, bool ok)
     step_quietly(c, &(struct raft_input){.type = RAFT_SNAPSHOT_ENDED, .node = node, .ok = ok});
 }
 
+static bool is_there(const struct consensus *c, const struct peer *p)
+{
+    return p->up[CHANNEL_DATA] && c->now_us - p->heard_us < 2 * election_us(c);
+}
+
 /* The peer that is served next; those that cannot be reached, or are silent (an emptied node takes
  * connections, too), are asked about again later. */
 static struct peer *next_peer(struct consensus *c)
@@ -99,8 +105,7 @@ static struct peer *next_peer(struct consensus *c)
         struct peer *p = &c->peers[i];
         if (p->node == 0 || !p->snapshot_wanted)
             continue;
-        const bool is_there = p->up[CHANNEL_DATA] && c->now_us - p->heard_us < 2 * election_us(c);
-        const bool possible = is_there && is_leader(c) && c->commit_index > 0 &&
+        const bool possible = is_there(c, p) && is_leader(c) && c->commit_index > 0 &&
                               c->digests.wrong_index == 0 && c->o.state != NULL &&
                               c->now_us >= p->snapshot_after_us;
         if (possible && !snapshot_is_installing(c))
@@ -247,13 +252,24 @@ static void fill_budget(struct consensus *c)
 }
 
 /* Whether the transfer makes no sense any more. */
+/* There is one transfer at a time, and the peer that waits may be the silent one's replacement. */
+static bool gives_way(const struct consensus *c, const struct peer *to)
+{
+    if (c->now_us - to->heard_us <= GIVE_WAY * election_us(c))
+        return false;
+    for (size_t i = 0; i < PEERS_MAX; i++)
+        if (c->peers[i].node != 0 && c->peers[i].snapshot_wanted && is_there(c, &c->peers[i]))
+            return true;
+    return false;
+}
+
 static bool is_lost(const struct consensus *c)
 {
     const struct snapshot_send *s = &c->send;
     struct raft_status at;
     raft_status(c->raft, &at);
-    return !is_leader(c) || c->term != s->term || c->stopping ||
-           peer_find((struct consensus *)c, s->to) == NULL ||
+    const struct peer *to = peer_find((struct consensus *)c, s->to);
+    return !is_leader(c) || c->term != s->term || c->stopping || to == NULL || gives_way(c, to) ||
            c->now_us - s->heard_us > GIVE_UP * election_us(c) || pins_too_much(c, &at);
 }
 

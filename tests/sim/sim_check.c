@@ -179,7 +179,7 @@ bool sim_is_settled(struct sim *s)
         if (!n->up || n->shard == NULL)
             return false;
         shard_status(n->shard, &at);
-        if (at.applied_index != s->highest_applied)
+        if (at.applied_index != s->highest_applied || at.service == SERVICE_LOADING)
             return false;
     }
     return true;
