@@ -63,6 +63,11 @@ enum status kv_ingest(struct kv *kv, const struct kv_ingest *ingest, struct erro
     return kv->ops->ingest(kv, ingest, e);
 }
 
+bool kv_compact_step(struct kv *kv)
+{
+    return kv->ops->compact_step == NULL || kv->ops->compact_step(kv);
+}
+
 enum status kv_give_back(struct kv *kv, struct kv_range range, struct error *e)
 {
     CHECK(range.from.size > 0);

@@ -126,6 +126,13 @@ enum status kv_ingest(struct kv *kv, const struct kv_ingest *ingest, struct erro
  * thread that ingests. State DB only. */
 enum status kv_give_back(struct kv *kv, struct kv_range range, struct error *e) MUST_CHECK;
 
+#define KV_LEVELS 7 /* RocksDB's default */
+#define KV_COMPACTION_BYTES ((uint64_t)768 << 20) /* written by one: a file and those below it */
+
+/* Asks for compactions that move each file one level down; at the last level tombstones go with
+ * their rows. Does not wait for them. false: others are still under way, ask again. */
+bool kv_compact_step(struct kv *kv);
+
 /* A copy that can be opened, in a directory that must not exist yet, by hard links where that is
  * possible. Whole and durable when it returns STATUS_OK. */
 enum status kv_checkpoint(struct kv *kv, const char *path, struct error *e) MUST_CHECK;

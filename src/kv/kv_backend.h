@@ -17,6 +17,7 @@ struct kv_ops {
     enum status (*drop_range)(struct kv *kv, struct kv_range range, uint64_t room,
                               bool thoroughly, struct error *e);
     enum status (*ingest)(struct kv *kv, const struct kv_ingest *ingest, struct error *e);
+    bool (*compact_step)(struct kv *kv); /* NULL: deleted rows take no space */
     enum status (*give_back)(struct kv *kv, struct kv_range range, struct error *e);
     enum status (*checkpoint)(struct kv *kv, const char *path, struct error *e);
     void (*stats)(struct kv *kv, struct kv_stats *stats, struct buf *text);

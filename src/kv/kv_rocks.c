@@ -431,6 +431,23 @@ static enum status rocks_drop_range(struct kv *kv, struct kv_range range, uint64
 
 /* ---- writing a database without ---- */
 
+static void suggest_compaction(struct kv_rocks *k)
+{
+    char *text = NULL;
+    rocksdb_suggest_compact_range(k->db, NULL, 0, NULL, 0, &text);
+    rocksdb_free(text); /* a hint: what is wrong with the files is told by who needs them */
+}
+
+static bool rocks_compact_step(struct kv *kv)
+{
+    struct kv_rocks *k = rocks_of(kv);
+    CHECK(!k->wal);
+    if (property(k, "rocksdb.num-running-compactions") > 0)
+        return false;
+    suggest_compaction(k);
+    return true;
+}
+
 /* Each walk steps over tombstones until a compaction has dropped them. RocksDB begins one by files
  * and bytes; it is asked for one once there is a tombstone for every other row, so that it writes
  * no more than two rows for each that was deleted. */
@@ -439,9 +456,7 @@ static void drop_tombstones(struct kv_rocks *k)
     const uint64_t rows = property(k, "rocksdb.estimate-num-keys");
     if (k->deleted_rows < MAX(rows / 2, (uint64_t)TOMBSTONES_MIN))
         return;
-    char *text = NULL;
-    rocksdb_suggest_compact_range(k->db, NULL, 0, NULL, 0, &text);
-    rocksdb_free(text); /* a hint: what is wrong with the files is told by who needs them */
+    suggest_compaction(k);
     k->deleted_rows = 0;
 }
 
@@ -627,7 +642,7 @@ static enum status rocks_checkpoint(struct kv *kv, const char *path, struct erro
 static uint64_t count_files(struct kv_rocks *k)
 {
     uint64_t count = 0;
-    for (int level = 0; level < 7; level++) { /* RocksDB's default number of levels */
+    for (int level = 0; level < KV_LEVELS; level++) {
         char name[40];
         snprintf(name, sizeof(name), "rocksdb.num-files-at-level%d", level);
         char *value = rocksdb_property_value(k->db, name);
@@ -676,6 +691,7 @@ static const struct kv_ops rocks_ops = {
     .write = rocks_write,
     .drop_range = rocks_drop_range,
     .ingest = rocks_ingest,
+    .compact_step = rocks_compact_step,
     .give_back = rocks_give_back,
     .checkpoint = rocks_checkpoint,
     .stats = rocks_stats,

@@ -18,6 +18,7 @@
 #include "kv/disk.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
+#include "node/wire.h"
 
 #define RETRY_US ((uint64_t)1000000) /* after a full disk; */
 #define RETRY_SHARE 10        /* and so many times as long as it took to find out */
@@ -38,15 +39,21 @@ static bool next_row(void *context, struct kv_row *row)
     return cache_cut_next(context, row);
 }
 
+/* UINT64_MAX where it is not watched, or cannot be told: the flush itself will tell. */
+static uint64_t free_space(const struct shard_options *o)
+{
+    uint64_t free_bytes;
+    struct error e;
+    if (o->disk_reserve == 0 || disk_space(o->disk, o->dir, &free_bytes, &e) != STATUS_OK)
+        return UINT64_MAX;
+    return free_bytes;
+}
+
 /* A flush that fills the disk would take the log with it. */
 static bool has_room(struct flush *f)
 {
     const struct shard_options *o = &f->shard->o;
-    if (o->disk_reserve == 0)
-        return true;
-    uint64_t free_bytes;
-    if (disk_space(o->disk, o->dir, &free_bytes, &f->error) != STATUS_OK)
-        return true; /* the flush itself will tell */
+    const uint64_t free_bytes = free_space(o);
     const size_t bytes = cache_cut_bytes(f->cut);
     if (free_bytes >= bytes + o->disk_reserve / KEPT_SHARE)
         return true;
@@ -83,6 +90,7 @@ static void work(struct job *job)
     if (f->status == STATUS_OK)
         give_back(f->kv, &ingest);
     f->state_bytes = disk_bytes(f->kv);
+    f->free_bytes = free_space(&f->shard->o);
 }
 
 /* --- in the data loop ------------------------------------------------------------------------- */
@@ -108,6 +116,7 @@ static void done(struct job *job)
     s->durable_term = f->term;
     s->durable_due = true;
     s->state_bytes = f->state_bytes;
+    shrink_flush_ended(s, f->free_bytes);
     s->flushes++;
     s->last_flush_ms = (now_us - f->started_us) / 1000;
 }
@@ -128,6 +137,7 @@ static void start(struct shard *s)
     s->flushed_us = s->now_us;
     s->log_bytes = 0;
     s->flush_wanted = false;
+    shrink_flush_begins(s);
     s->o.workers.submit(s->o.workers.context, WORKER_FLUSH, &f->job);
 }
 
@@ -137,11 +147,13 @@ static bool is_dirty(const struct shard *s, struct cache_stats *stats)
     return stats->dirty_rows > 0 || s->applied_index != s->durable_index;
 }
 
-/* How long dirty rows wait for company. */
+/* How long dirty rows wait for company. A purge deletes rows without an entry of the log, so
+ * consensus does not know that a flush would make room. */
 static uint64_t wait_us(const struct shard *s, const struct cache_stats *stats)
 {
     const uint64_t interval_us = s->o.flush_interval_ms * 1000;
-    return stats->ranges > 0 ? MIN(interval_us, RANGES_US) : interval_us;
+    const bool is_urgent = stats->ranges > 0 || s->space_own != SPACE_PLENTY;
+    return is_urgent ? MIN(interval_us, RANGES_US) : interval_us;
 }
 
 static bool is_wanted(const struct shard *s, const struct cache_stats *stats)
@@ -173,6 +185,7 @@ void flush_open(struct shard *s)
     s->durable_term = s->applied_term;
     s->durable_due = s->applied_index > 0;
     s->state_bytes = disk_bytes(state_store_kv(s->o.store));
+    s->shrink = (struct shrink){.peak_bytes = keyspace_used_bytes(s->keyspace)};
     s->purging = true; /* what an earlier life left */
 }
 

@@ -302,6 +302,7 @@ static uint64_t due_us(const struct shard *s)
     uint64_t due = MIN(propose_due_us(s), reads_due_us(s));
     due = MIN(due, MIN(expiry_due_us(s), flush_due_us(s)));
     due = MIN(due, MIN(blocked_due_us(s), s->eviction_at_us));
+    due = MIN(due, shrink_due_us(s));
     if (!s->contacted && s->leader != 0)
         due = MIN(due, s->contact_retry_us);
     if (s->stop_due || s->install.step == INSTALL_TELL || s->told_index != s->applied_index ||
@@ -347,6 +348,7 @@ uint64_t shard_turn(struct shard *s)
     relay_flush(s);
     relay_tell_taken(s);
     flush_turn(s);
+    shrink_turn(s);
     cache_turn(s->cache);
     arena_reset(&s->arena);
     return due_us(s);

@@ -40,8 +40,17 @@ struct flush {
     struct kv *kv;
     struct cache_cut *cut; /* NULL: none runs */
     uint64_t index, term, started_us, state_bytes; /* the last: of the files behind it */
+    uint64_t free_bytes; /* of the disk after it; UINT64_MAX: not known */
     enum status status;
     struct error error;
+};
+
+/* Compactions after deletions (shrink.c). */
+struct shrink {
+    uint64_t live_bytes; /* of keys and values at the last flush; UINT64_MAX: graves were left */
+    uint64_t peak_bytes; /* the most since compactions were last asked for */
+    uint64_t step_us;
+    uint32_t steps_left;
 };
 
 /* A snapshot to be put in the place of the state (install.c). */
@@ -128,6 +137,7 @@ struct shard {
     bool flush_wanted, durable_due, purging;
     uint64_t flushes, last_flush_ms, installs, state_bytes; /* the last: on the disk */
 
+    struct shrink shrink;
     struct install install;
     struct relay relay;
     /* blocked.c */
@@ -251,5 +261,12 @@ void flush_turn(struct shard *s);
 void graveyard_turn(struct shard *s);
 uint64_t flush_due_us(const struct shard *s);
 void flush_abandon(struct shard *s);
+
+/* --- shrink.c --------------------------------------------------------------------------------- */
+
+void shrink_flush_begins(struct shard *s);
+void shrink_flush_ended(struct shard *s, uint64_t free_bytes);
+void shrink_turn(struct shard *s);
+uint64_t shrink_due_us(const struct shard *s);
 
 #endif

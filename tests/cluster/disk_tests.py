@@ -3,6 +3,7 @@ goes on by itself when there is room again. Small disks are tmpfs mounts: root o
 import contextlib
 import os
 import tempfile
+import shutil
 import time
 
 from avow import Client, Cluster, ReplyError, Skipped, is_sanitized, run, run_quietly
@@ -209,7 +210,8 @@ def a_leader_with_a_full_disk_hands_over_and_catches_up_later():
             cluster.close()
 
 
-LARGE_CACHE = ["--disk-reserve", "64mb", "--cache-size", "1gb"]  # holds more than the disk has room for
+LARGE_CACHE = ["--disk-reserve", "64mb", "--cache-size", "1gb",  # holds more than the disk has room for
+               "--flush-interval", "3600"]
 
 
 def fill_up(node, words):
@@ -279,6 +281,25 @@ def a_full_disk_is_left_by_deleting():
 @needs_mounts
 def three_full_disks_are_left_by_deleting():
     is_left_by_deleting(3)
+
+
+@needs_mounts
+def a_full_disk_is_left_by_deleting_few_large_keys_among_many():
+    """Their tombstones are too few for a compaction by the count of rows."""
+    cluster = Cluster(count=1, namespaces=False, options=LARGE_CACHE)
+    node = cluster.nodes[0]
+    with SmallDisk(node.home, 256), cluster:
+        cluster.form()
+        for first in range(0, 100000, 5000):
+            node.call("MSET", *(word for i in range(first, first + 5000) for word in ("small:%d" % i, "")))
+        last = fill_up(node, ())
+        until_taken(node, "DEL", *("fill:%d" % i for i in range(last)))
+        end = time.monotonic() + 60
+        while shutil.disk_usage(node.home).free < 200 << 20:
+            assert time.monotonic() < end, shutil.disk_usage(node.home)
+            time.sleep(0.1)
+        wait_written(node, 60)
+        assert len(node.call("KEYS", "small:*")) == 100000
 
 
 @needs_mounts
@@ -377,6 +398,7 @@ def a_reserve_that_is_not_there_stops_writes_alone():
 TESTS = [
     a_full_disk_refuses_writes_and_loses_nothing, a_leader_with_a_full_disk_hands_over_and_catches_up_later,
     a_full_disk_is_left_by_deleting, three_full_disks_are_left_by_deleting,
+    a_full_disk_is_left_by_deleting_few_large_keys_among_many,
     a_disk_that_fills_while_the_log_is_given_back_does_not_end_the_node,
     two_full_disks_of_three_refuse_writes_until_there_is_room, a_reserve_that_is_not_there_stops_writes_alone,
 ]

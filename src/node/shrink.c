@@ -1,0 +1,53 @@
+/* shrink.c -- compactions of the state that give the disk space of deleted rows back.
+ *
+ * RocksDB compacts when new files arrive. After a large deletion none may arrive, and on a full
+ * disk none can, so tombstones would stay above the rows that they delete. The data loop asks for
+ * compactions, one level at a time, after the live data has halved, and after each flush while the
+ * disk is nearly full. It never asks for one whose output could reach disk-reserve. */
+
+#include "node/shard_internal.h"
+
+#include "keyspace/graveyard.h"
+#include "kv/kv.h"
+#include "kv/state_store.h"
+#include "node/wire.h"
+
+#define STEP_US UINT64_C(500000)
+#define DELETED_BYTES_MIN ((uint64_t)64 << 20) /* less is not worth a compaction */
+
+void shrink_flush_begins(struct shard *s)
+{
+    /* Rows of graves have no tombstones yet: a compaction would write them again. */
+    const bool is_known = graveyard_count(s->keyspace) == 0;
+    s->shrink.live_bytes = is_known ? keyspace_used_bytes(s->keyspace) : UINT64_MAX;
+    s->shrink.peak_bytes = MAX(s->shrink.peak_bytes, keyspace_used_bytes(s->keyspace));
+}
+
+void shrink_flush_ended(struct shard *s, uint64_t free_bytes)
+{
+    struct shrink *k = &s->shrink;
+    const bool has_halved =
+        k->live_bytes <= k->peak_bytes / 2 && k->peak_bytes - k->live_bytes >= DELETED_BYTES_MIN;
+    const uint64_t output_bytes = MIN(MIN(k->live_bytes, s->state_bytes), KV_COMPACTION_BYTES);
+    if (k->live_bytes == UINT64_MAX || free_bytes < output_bytes + s->o.disk_reserve) {
+        k->steps_left = 0;
+    } else if (has_halved || s->space_own != SPACE_PLENTY) {
+        k->steps_left = KV_LEVELS - 1;
+        k->peak_bytes = k->live_bytes;
+    }
+}
+
+void shrink_turn(struct shard *s)
+{
+    struct shrink *k = &s->shrink;
+    if (s->now_us < shrink_due_us(s))
+        return;
+    k->step_us = s->now_us + STEP_US;
+    if (kv_compact_step(state_store_kv(s->o.store)))
+        k->steps_left--;
+}
+
+uint64_t shrink_due_us(const struct shard *s)
+{
+    return s->shrink.steps_left == 0 ? NEVER : s->shrink.step_us;
+}
