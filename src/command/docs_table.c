@@ -506,8 +506,8 @@ const struct docs docs_table[] = {
      "7.4.0 the ID +"},
     {"xreadgroup",
      "GROUP group_consumer(group consumer) [COUNT count:integer] [BLOCK "
-     "milliseconds:integer] [CLAIM min-idle-time:integer] [NOACK] STREAMS "
-     "streams(key#0... id...)", NULL},
+     "milliseconds:integer] [CLAIM min-idle-time:integer@8.4.0] [NOACK] STREAMS "
+     "streams(key#0... id...)", "8.4.0 CLAIM"},
     {"xrevrange", "key#0 end start [COUNT count:integer]", "6.2.0 bounds left out"},
     {"xsetid",
      "key#0 last-id [ENTRIESADDED entries_added:integer@7.0.0] [MAXDELETEDID "
