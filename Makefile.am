@@ -11,7 +11,7 @@ check_PROGRAMS =
 check_SCRIPTS =
 dist_check_SCRIPTS = utils/check-layers utils/check-style utils/check-hazards tests/unit/test_checks
 EXTRA_DIST = \
-	deps/install.sh tests/tsan.supp utils/build.sh utils/check-sanitizers utils/start-cluster.sh utils/test.sh utils/test-dashboard.sh utils/make-certificates \
+	deps/install.sh tests/tsan.supp tests/unit/seed.h utils/build.sh utils/check-sanitizers utils/start-cluster.sh utils/test.sh utils/test-dashboard.sh utils/make-certificates \
 	$(wildcard $(srcdir)/src/*/README.md)
 TESTS = $(check_PROGRAMS) $(dist_check_SCRIPTS)
 TSAN_OPTIONS_OURS = suppressions=$(abs_top_srcdir)/tests/tsan.supp

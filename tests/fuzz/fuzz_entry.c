@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
 #include "base/encode.h"
 #include "base/panic.h"
 #include "base/crc32c.h"
 #include "base/prng.h"
 #include "machine/entry.h"
+#include "seed.h"
 
 #define RUN_US 1500000
 #define INPUT_MAX 2048
@@ -94,8 +94,7 @@ static void make_entry(struct buf *entry, struct prng *p)
 
 static void run_by_chance(void)
 {
-    const char *given = getenv("FUZZ_SEED");
-    const uint64_t seed = given != NULL ? strtoull(given, NULL, 10) : clock_wall_us();
+    const uint64_t seed = test_seed("FUZZ_SEED");
     printf("seed %llu\n", (unsigned long long)seed);
     fflush(stdout);
     struct prng p;

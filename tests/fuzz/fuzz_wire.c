@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
 #include "base/crc32c.h"
 #include "base/encode.h"
 #include "base/log.h"
@@ -20,6 +19,7 @@
 #include "node/consensus.h"
 #include "node/snapshot.h"
 #include "node/wire.h"
+#include "seed.h"
 
 #define RUN_US 600000 /* each of the two */
 #define INPUT_MAX 65536
@@ -338,8 +338,7 @@ static void try_node(struct prng *p, uint64_t *frames)
 
 static void run_by_chance(void)
 {
-    const char *given = getenv("FUZZ_SEED");
-    const uint64_t seed = given != NULL ? strtoull(given, NULL, 10) : clock_wall_us();
+    const uint64_t seed = test_seed("FUZZ_SEED");
     printf("seed %llu\n", (unsigned long long)seed);
     fflush(stdout);
     struct prng p;

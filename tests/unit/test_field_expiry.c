@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/crc64.h"
 #include "base/encode.h"
 #include "command/rdb_blob.h"
@@ -16,6 +15,7 @@
 #include "keyspace/cache.h"
 #include "keyspace/expire.h"
 #include "keyspace/keyspace.h"
+#include "seed.h"
 
 #define CACHE_BYTES (64 << 20)
 #define FIELDS_MAX 400
@@ -275,8 +275,7 @@ static void run_model(uint64_t seed, unsigned count, size_t cache_bytes, int ste
 static void fields_expire_as_in_a_plain_array(void **state)
 {
     (void)state;
-    const char *given = getenv("FIELD_SEED");
-    const uint64_t seed = given != NULL ? strtoull(given, NULL, 10) : clock_wall_us();
+    const uint64_t seed = test_seed("FIELD_SEED");
     printf("seed %llu\n", (unsigned long long)seed);
     for (uint64_t round = 0; round < 4; round++) {
         run_model(seed + round, 8, CACHE_BYTES, 2000); /* packed */

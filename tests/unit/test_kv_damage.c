@@ -22,7 +22,7 @@ enum fault { FAULT_NONE, FAULT_ONCE, FAULT_EACH_TIME, FAULT_BIT };
 static struct {
     enum fault fault;
     unsigned at;    /* the read that it meets, from 1 */
-    unsigned reads; /* so far */
+    _Atomic unsigned reads; /* so far; RocksDB opens files on several threads */
     ino_t file;     /* what that read was of */
     off_t offset;
     bool first_blocks; /* counts no others */
@@ -190,8 +190,9 @@ static bool walk_with_fault(const struct place *place, bool forward, struct byte
     struct error e;
     struct kv *kv = open_state(place, true, &e);
     if (kv == NULL) { /* refused at once */
+        assert_true(bad.reads >= bad.at);
         forget_damage(place);
-        return bad.reads >= bad.at;
+        return true;
     }
     const enum status status = walk(kv, forward, &rows, &e);
     const bool is_met = bad.reads >= bad.at;

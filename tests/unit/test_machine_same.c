@@ -9,9 +9,9 @@
 
 #include "machine_world.h"
 
-#include "base/clock.h"
 #include "base/encode.h"
 #include "base/prng.h"
+#include "seed.h"
 
 /* --- parts ------------------------------------------------------------------------------------ */
 
@@ -361,8 +361,7 @@ static void disturb(struct world *w, struct prng *p)
 static void two_nodes_come_to_the_same_state(void **state)
 {
     (void)state;
-    const char *given = getenv("MACHINE_SEED");
-    const uint64_t seed = given != NULL ? strtoull(given, NULL, 10) : clock_wall_us();
+    const uint64_t seed = test_seed("MACHINE_SEED");
     printf("seed %llu\n", (unsigned long long)seed);
     for (uint64_t round = 0; round < 40; round++) {
         struct world a, b;

@@ -22,10 +22,10 @@
 
 #include "shard_world.h"
 
-#include "base/clock.h"
 #include "base/encode.h"
 #include "base/panic.h"
 #include "node/block.h"
+#include "seed.h"
 
 #define CONNECTIONS 6
 #define PIPELINE 8
@@ -324,7 +324,7 @@ static void client_step(struct run *r)
     const enum kind kind = kinds[prng_below(&r->chance, ARRAY_COUNT(kinds))];
     if (may_send(c, kind == KIND_READ || kind == KIND_DUE))
         send_call(r, c, n, kind);
-    if (prng_chance(&r->chance, 1, 20)) {
+    if (prng_chance(&r->chance, 1, 20) && shard_has_room(r->w.shard)) {
         char text[64];
         const unsigned ttl_ms = (unsigned)prng_below(&r->chance, 30) + 1;
         const bool is_key = prng_chance(&r->chance, 1, 2);
@@ -534,7 +534,7 @@ static void exactly_once_under_random_schedules(void **state)
     (void)state;
     const char *given = getenv("SHARD_SEED");
     const char *count_given = getenv("SHARD_SEEDS");
-    const uint64_t first = given != NULL ? strtoull(given, NULL, 10) : clock_wall_us();
+    const uint64_t first = test_seed("SHARD_SEED");
     const uint64_t count = given != NULL ? 1
                            : count_given != NULL ? strtoull(count_given, NULL, 10) : 1000;
     uint64_t sums[6] = {0};
