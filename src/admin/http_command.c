@@ -272,10 +272,10 @@ void commands_close(struct http *h)
 static bool is_refused(struct bytes name)
 {
     static const char *const names[] = {
-        "auth", "blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax",
-        "bzpopmin", "discard", "exec", "hello", "monitor", "multi", "psubscribe", "psync",
-        "punsubscribe", "quit", "reset", "select", "ssubscribe", "subscribe", "sunsubscribe",
-        "sync", "unsubscribe", "unwatch", "wait", "waitaof", "watch",
+        "auth", "blmove", "blmovem", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop",
+        "bzpopmax", "bzpopmin", "discard", "exec", "hello", "monitor", "multi", "psubscribe",
+        "psync", "punsubscribe", "quit", "reset", "select", "ssubscribe", "subscribe",
+        "sunsubscribe", "sync", "unsubscribe", "unwatch", "wait", "waitaof", "watch",
     };
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (bytes_equal_nocase_string(name, names[i]))
