@@ -223,6 +223,20 @@ void keyspace_read_end(struct keyspace *k)
     cache_set_read_only(k->cache, false);
 }
 
+bool keyspace_look_begin(struct keyspace *k)
+{
+    if (k->is_reading)
+        return false;
+    keyspace_read_begin(k, k->now);
+    return true;
+}
+
+void keyspace_look_end(struct keyspace *k, bool has_begun)
+{
+    if (has_begun)
+        keyspace_read_end(k);
+}
+
 bool keyspace_is_read_only(const struct keyspace *k)
 {
     return k->is_reading;

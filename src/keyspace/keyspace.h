@@ -110,6 +110,10 @@ struct key_lookups keyspace_lookups(const struct keyspace *k);
  * or del in between panics. May stand inside an entry too (a read that rides in a log batch). */
 void keyspace_read_begin(struct keyspace *k, uint64_t now_ms);
 void keyspace_read_end(struct keyspace *k);
+/* A read for code that may run within one: it begins one only if none is open, and returns whether
+ * it did. */
+bool keyspace_look_begin(struct keyspace *k);
+void keyspace_look_end(struct keyspace *k, bool has_begun);
 bool keyspace_is_read_only(const struct keyspace *k);
 
 uint64_t keyspace_now(const struct keyspace *k);

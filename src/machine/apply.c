@@ -64,13 +64,10 @@ static void run_local(struct exec *x)
 {
     if (x->client == NULL)
         return;
-    const bool within_read = keyspace_is_read_only(x->keyspace);
     const uint64_t made = x->made;
-    if (!within_read)
-        keyspace_read_begin(x->keyspace, keyspace_now(x->keyspace));
+    const bool has_begun = keyspace_look_begin(x->keyspace);
     command_execute(x);
-    if (!within_read)
-        keyspace_read_end(x->keyspace);
+    keyspace_look_end(x->keyspace, has_begun);
     x->made = made; /* the other nodes know nothing of it */
 }
 

@@ -218,6 +218,11 @@ bool shard_flush(struct shard *s)
     return s->flush.cut == NULL && !is_dirty(s, &stats); /* the workers may be in place */
 }
 
+void shard_want_flush(struct shard *s)
+{
+    s->flush_wanted = true;
+}
+
 void graveyard_turn(struct shard *s)
 {
     if (!s->purging || s->now_us < s->purge_us || cache_is_pressed(s->cache))

@@ -167,6 +167,8 @@ bool shard_is_awaited(const struct shard *s);
 /* Starts a flush of the row cache if none runs; true when nothing is dirty any more. While
  * flush_failed, none is started. */
 bool shard_flush(struct shard *s);
+/* The same at the end of this iteration: for a caller that may run within an entry. */
+void shard_want_flush(struct shard *s);
 
 /* --- for INFO and the like -------------------------------------------------------------------- */
 

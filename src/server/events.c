@@ -60,14 +60,12 @@ static bool is_looked_for(const struct exec *x, const struct key_position *key)
 
 static bool is_there(const struct exec *x, struct bytes key)
 {
-    const bool within_read = keyspace_is_read_only(x->keyspace);
     struct object o;
-    if (!within_read) /* the other nodes do not look: nothing may come of it */
-        keyspace_read_begin(x->keyspace, keyspace_now(x->keyspace));
+    /* the other nodes do not look: nothing may come of it */
+    const bool has_begun = keyspace_look_begin(x->keyspace);
     const bool found = object_open(x->keyspace, x->db, key, &o);
     object_close(&o);
-    if (!within_read)
-        keyspace_read_end(x->keyspace);
+    keyspace_look_end(x->keyspace, has_begun);
     return found;
 }
 

@@ -146,7 +146,7 @@ static uint64_t walk_slot(struct server *s, uint64_t slot, uint64_t max, struct 
     struct bytes name;
     uint64_t position, count = 0;
     enum type type;
-    keyspace_read_begin(k, keyspace_now(k));
+    const bool has_begun = keyspace_look_begin(k);
     keyspace_walk(k, &cursor, 0, slot << KEYSPACE_SLOT_SHIFT);
     while (count < max && key_cursor_next(&cursor, &name, &position, &type) &&
            position >> KEYSPACE_SLOT_SHIFT == slot) {
@@ -157,7 +157,7 @@ static uint64_t walk_slot(struct server *s, uint64_t slot, uint64_t max, struct 
         }
     }
     key_cursor_close(&cursor);
-    keyspace_read_end(k);
+    keyspace_look_end(k, has_begun);
     return count;
 }
 
@@ -207,13 +207,13 @@ static void count_slots(struct server *s, uint32_t first, uint32_t last, struct 
     struct bytes name;
     uint64_t position;
     enum type type;
-    keyspace_read_begin(k, keyspace_now(k));
+    const bool has_begun = keyspace_look_begin(k);
     keyspace_walk(k, &cursor, 0, (uint64_t)first << KEYSPACE_SLOT_SHIFT);
     while (key_cursor_next(&cursor, &name, &position, &type) &&
            position >> KEYSPACE_SLOT_SHIFT <= last)
         counts[(position >> KEYSPACE_SLOT_SHIFT) - first].keys++;
     key_cursor_close(&cursor);
-    keyspace_read_end(k);
+    keyspace_look_end(k, has_begun);
 }
 
 static void reply_slot_keys(struct exec *x, const struct slot_keys *counts, uint32_t count)

@@ -129,7 +129,7 @@ static void wait_for(struct server *s, struct exec *x, int64_t wanted)
     }
     const uint64_t index = s->status.applied_index; /* at or behind its last write's */
     const int64_t sure = (int64_t)pending_members_holding(s, index);
-    if (x->in_exec || wanted <= sure) {
+    if (x->in_exec || x->in_script || wanted <= sure) {
         reply_holding(x, (uint64_t)sure);
         return;
     }

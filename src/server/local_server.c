@@ -115,7 +115,7 @@ void local_replconf(struct server *s, struct conn *c, struct exec *x)
 static void start_flush(struct server *s)
 {
     if (s->shard != NULL)
-        shard_flush(s->shard); /* whether there is anything to flush makes no difference */
+        shard_want_flush(s->shard);
 }
 
 /* BGSAVE CANCEL: SAVE is cancelled by it, too. */

@@ -94,9 +94,7 @@ static void take_stamps(struct slot *slot)
     struct keyspace *k = shard_keyspace(c->server->shard);
     struct reader words;
     reader_init(&words, buf_bytes(&c->watching));
-    const bool within_read = keyspace_is_read_only(k);
-    if (!within_read)
-        keyspace_read_begin(k, keyspace_now(k));
+    const bool has_begun = keyspace_look_begin(k);
     bool is_good = true;
     while (is_good && reader_left(&words) > 0) {
         const uint32_t size = reader_le32(&words);
@@ -111,8 +109,7 @@ static void take_stamps(struct slot *slot)
         object_close(&o);
         is_good = session_watch(&c->session, &watch);
     }
-    if (!within_read)
-        keyspace_read_end(k);
+    keyspace_look_end(k, has_begun);
     if (is_good)
         resp_simple(&c->out, BYTES("OK"));
     else

@@ -181,6 +181,11 @@ bool shard_admin(struct shard *s, struct admin *admin)
     return false;
 }
 
+void shard_want_flush(struct shard *s)
+{
+    shard_flush(s);
+}
+
 bool shard_flush(struct shard *s)
 {
     (void)s;
