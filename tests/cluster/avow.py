@@ -92,6 +92,11 @@ class Client:
         return self.receive()
 
 
+def fresh_seed():
+    """In CI always the same: two runs of one commit must give the same verdict."""
+    return 1 if os.environ.get("CI") else int(time.time())
+
+
 def make_certificates(directory, *names):
     """Makes what is missing there of certificates for these names; the options of a node that uses them."""
     run(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "utils", "make-certificates"), directory, *names)

@@ -9,7 +9,7 @@ import threading
 import time
 
 import samples
-from avow import Client, Cluster, ReplyError
+from avow import Client, Cluster, ReplyError, fresh_seed
 
 CLIENTS = 6
 ROUNDS = 5
@@ -79,7 +79,7 @@ class Load:
 
 
 def all_types_at_once_while_nodes_are_killed():
-    seed = int(time.time())
+    seed = fresh_seed()
     chance = random.Random(seed)
     cluster = Cluster()
     try:

@@ -10,10 +10,9 @@ import queue
 import random
 import socket
 import threading
-import time
 
 import samples
-from avow import Client, Cluster, ReplyError
+from avow import Client, Cluster, ReplyError, fresh_seed
 
 WORKERS = 4
 PAIRS = os.environ.get("PAIRS", "1500")
@@ -176,7 +175,7 @@ def chosen_pairs(chance):
 
 
 def two_commands_in_a_pipeline_are_the_two_one_by_one():
-    seed = int(time.time())
+    seed = fresh_seed()
     pairs = queue.Queue()
     for pair in chosen_pairs(random.Random(seed)):
         pairs.put(pair)

@@ -188,7 +188,7 @@ XCFGSET @stream IDMP-MAXSIZE 7
 XIDMPRECORD @stream producer id 2-1
 XNACK @stream group FAIL IDS 1 1-1
 XADD @stream IDMP producer other * f v
-XREADGROUP GROUP group bob COUNT 2 CLAIM 0 STREAMS @stream >
+XREADGROUP GROUP group bob COUNT 2 CLAIM 100000000 STREAMS @stream >
 XADD @stream * f v
 XADD @stream 9-1 f v
 XAUTOCLAIM @stream group bob 0 0
@@ -342,7 +342,7 @@ DELEX @string IFEQ nothing
 DELIFEQ @string nothing
 DIGEST @string
 INCREX @number BYINT 2
-MSETEX 2 @string a @new b EX 100
+MSETEX 2 @string a @none1 b EX 100
 WAITAOF 1 0 10
 ECHO hello
 HELLO 2
@@ -421,6 +421,7 @@ VARIES = {
     "client", "dbsize", "slowlog", "latency", "memory", "object", "cluster", "acl", "raft", "monitor",
     "dump", "command", "pubsub", "config", "xadd", "xautoclaim", "xclaim", "xpending", "xinfo", "hello",
     "debug", "function", "script", "lolwut", "keys", "scan", "publish", "spublish", "echo", "wait", "waitaof",
+    "commandlog", "clusterscan",
 }
 
 WITHOUT = {

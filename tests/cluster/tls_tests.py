@@ -13,7 +13,7 @@ import time
 import urllib.request
 from collections.abc import Callable
 
-from avow import SERVER, Client, Cluster, Node, Skipped, free_ports, make_certificates
+from avow import SERVER, Client, Cluster, Node, Skipped, free_ports, make_certificates, fresh_seed
 from follow_tests import is_connected, wait_until
 from import_tests import IMPORT, Source, check_same, fill, run_import, sources
 from workload import Load
@@ -311,7 +311,7 @@ def mutilated(hello: bytes, chance: random.Random) -> bytes:
 
 def any_bytes_before_a_handshake_is_over_end() -> None:
     def scenario(cluster: Cluster, secure: Secure, directory: str) -> None:
-        seed = int(os.environ.get("AVOW_HELLO_SEED", time.time()))
+        seed = int(os.environ.get("AVOW_HELLO_SEED", fresh_seed()))
         print("    AVOW_HELLO_SEED=%d" % seed)
         chance, hello = random.Random(seed), client_hello()
         strangers = []

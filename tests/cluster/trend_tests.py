@@ -95,31 +95,36 @@ def cost(node: Node, client: Client, words: Words) -> tuple[float, float]:
     return us / READS, (int(node.info("stats")["row_cache_passed"]) - passed) / READS
 
 
+def filled(cluster: Cluster) -> tuple[Node, Client]:
+    cluster.form()
+    client = Client(cluster.nodes[0].address, 120)
+    for case in CASES.values():
+        send_all(client, (case.add(i) for i in range(SIZE)))
+    client.call("SAVE")
+    return cluster.nodes[0], client
+
+
 def reads_cost_the_same_whatever_was_deleted() -> None:
-    with Cluster(1, namespaces=False) as cluster:
-        cluster.form()
-        node, bad = cluster.nodes[0], []
-        client = Client(node.address, 120)
-        for case in CASES.values():
-            send_all(client, (case.add(i) for i in range(SIZE)))
-        client.call("SAVE")
-        first = {read: cost(node, client, read)[0] for case in CASES.values() for read in case.reads}
-        last = dict.fromkeys(first, 1e9)
+    """A second node stays at the beginning, and the two are measured alternately: a machine's speed drifts."""
+    with Cluster(1, namespaces=False) as used, Cluster(1, namespaces=False) as unused:
+        (node, client), beginning, bad = filled(used), filled(unused), []
+        costs: dict[Words, list[tuple[float, float]]] = {read: [] for case in CASES.values() for read in case.reads}
         for n in range(ROUNDS):
             for name, case in CASES.items():
                 churn(client, case, SIZE + n * CHURN, CHURN)
                 for read in case.reads:
                     us, passed = cost(node, client, read)
                     if n >= ROUNDS - 3:
-                        last[read] = min(last[read], us)
+                        costs[read].append((us, cost(*beginning, read)[0]))
                     if passed > PASSED_MAX:
                         bad.append("%s, round %d: %s comes over %.0f deleted rows" % (name, n, read, passed))
             if n % 2 == 1:
                 client.call("SAVE")
-        for read, us in last.items():
-            print("    %-60s %6.0f us, at the beginning %6.0f" % (" ".join(map(str, read)), us, first[read]))
-            if us > first[read] * COST_RATIO_MAX + COST_NOISE_US:
-                bad.append("%s takes %.0f us, at the beginning %.0f" % (read, us, first[read]))
+        for read, pairs in costs.items():
+            us, first = min(pairs, key=lambda pair: pair[0] - pair[1] * COST_RATIO_MAX)
+            print("    %-60s %6.0f us, at the beginning %6.0f" % (" ".join(map(str, read)), us, first))
+            if us > first * COST_RATIO_MAX + COST_NOISE_US:
+                bad.append("%s takes %.0f us, at the beginning %.0f" % (read, us, first))
         assert not bad, "\n".join(bad)
 
 
