@@ -66,7 +66,7 @@ struct zset_walk {
     struct object_cursor cursor;
     bool has_first;  /* the member in hand is still to be given */
     uint64_t left;   /* by rank: members still to be given */
-    struct bytes member;
+    struct bytes subkey, member; /* subkey: of its row in SPACE_SCORE */
     double score;
 };
 void zset_walk_begin(struct zset_walk *w, struct object *zset, const struct zset_range *range,

@@ -87,11 +87,11 @@ static void seek(struct zset_walk *w, struct bytes from)
 
 static bool step(struct zset_walk *w)
 {
-    struct bytes subkey, nothing;
-    if (!object_next(&w->cursor, &subkey, &nothing))
+    struct bytes nothing;
+    if (!object_next(&w->cursor, &w->subkey, &nothing))
         return false;
-    w->score = zset_stored_score(subkey);
-    w->member = bytes_from(subkey, sizeof(uint64_t));
+    w->score = zset_stored_score(w->subkey);
+    w->member = bytes_from(w->subkey, sizeof(uint64_t));
     return true;
 }
 
@@ -499,11 +499,10 @@ static void zlexcount(struct exec *x)
     reply_count(x, ZSET_BY_LEX);
 }
 
-/* For a deletion, which looks for both of a member's rows; step() has cut it off its score. */
+/* For a deletion, which looks for both of a member's rows. */
 static bool add_to_run(struct object_run *run, const struct zset_walk *w)
 {
-    const uint8_t *subkey = (const uint8_t *)w->member.data - sizeof(uint64_t);
-    object_ask(w->zset, SPACE_SCORE, bytes_of(subkey, sizeof(uint64_t) + w->member.size));
+    object_ask(w->zset, SPACE_SCORE, w->subkey);
     return object_run_add(run, w->zset, SPACE_MEMBER, w->member);
 }
 

@@ -33,7 +33,7 @@ static inline bool object_run_add(struct object_run *run, struct object *o, uint
 static inline struct bytes object_run_at(const struct object_run *run, uint32_t i)
 {
     const size_t from = i == 0 ? 0 : run->ends[i - 1];
-    return bytes_of(buf_data(&run->text) + from, run->ends[i] - from);
+    return bytes_from(bytes_of(buf_data(&run->text), run->ends[i]), from);
 }
 
 static inline void object_run_reset(struct object_run *run)

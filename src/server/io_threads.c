@@ -366,7 +366,7 @@ static struct io_thread *start(struct io_threads *io, size_t number)
     pthread_mutex_init(&t->orders.lock, NULL);
     pthread_mutex_init(&t->news.lock, NULL);
     queue_init(&t->lingering);
-    snprintf(name, sizeof(name), "io_thd_%zu", number);
+    snprintf(name, sizeof(name), "io_thd_%hu", (unsigned short)number);
     thread_start(&t->thread, name, run, t);
     return t;
 }

@@ -626,7 +626,8 @@ static void bulk_changes_reach_every_row(void **state)
         world_run_line(&w, "XREADGROUP GROUP group consumer STREAMS stream >");
         assert_int_equal(answer(&w, "SUNIONSTORE union set none set"), count);
         assert_int_equal(answer(&w, "SCARD union"), count);
-        assert_int_equal(answer(&w, "ZREMRANGEBYRANK zset 1 -1"), count - 1);
+        assert_int_equal(answer(&w, "ZADD zset 1 \"\""), 1);
+        assert_int_equal(answer(&w, "ZREMRANGEBYRANK zset 1 -1"), count);
         assert_int_equal(answer(&w, "ZCARD zset"), 1);
         assert_int_equal(answer(&w, "ZRANK zset member:0"), 0);
         assert_int_equal(answer(&w, "XGROUP DESTROY stream group"), 1);
