@@ -91,14 +91,15 @@ void exec_command(struct machine *m, struct exec *x, const struct request *r)
 {
     CHECK(r->arg_count > 0);
     x->args = r->args;
-    x->arg_count = r->arg_count;
+    x->arg_count = request_own_count(r);
+    m->audience = x->arg_count < r->arg_count ? r->args[x->arg_count] : BYTES_NONE;
     x->db = r->db;
     x->leaves_unused = (r->flags & REQUEST_NO_TOUCH) != 0;
-    x->command = command_at_level(command_find(r->args, r->arg_count, NULL), x->level);
+    x->command = command_at_level(command_find(x->args, x->arg_count, NULL), x->level);
     if (x->command == NULL) /* its origin had the level before it let it through */
         panic("a committed entry holds an unknown command \"%.*s\": run the newer version",
               (int)MIN(r->args[0].size, 64), (const char *)r->args[0].data);
-    if (!command_arity_fits(x->command, r->arg_count)) {
+    if (!command_arity_fits(x->command, x->arg_count)) {
         reply_wrong_arity(x);
         return;
     }

@@ -15,6 +15,16 @@
 
 /* --- requests --------------------------------------------------------------------------------- */
 
+void request_append(struct request *r, enum request_flags flag, struct bytes argument,
+                    struct arena *arena)
+{
+    struct bytes *args = arena_alloc(arena, (r->arg_count + 1) * sizeof(*args));
+    memcpy(args, r->args, r->arg_count * sizeof(*args));
+    args[r->arg_count++] = arena_copy(arena, argument);
+    r->args = args;
+    r->flags |= (uint8_t)flag;
+}
+
 size_t request_size(const struct request *r)
 {
     size_t size = REQUEST_HEAD_SIZE;
@@ -484,6 +494,7 @@ static void describe_request(const struct request *r, struct arena *arena, struc
         struct request command = *r;
         if ((r->flags & REQUEST_CLIENT) != 0 && has_client(r))
             command.arg_count--;
+        command.arg_count = request_own_count(&command);
         buf_printf(to, "db%u", r->db);
         describe_args(&command, arena, to);
     } else if (r->kind == REQ_EXEC) {

@@ -51,6 +51,7 @@ enum request_flags {
                               the state. From the level of that command on */
     REQUEST_SHA = 16,  /* EVAL: the sha of a stored script in place of its source;
                           SCRIPT LOAD: on behalf of an EVAL */
+    REQUEST_AUDIENCE = 64, /* REQ_COMMAND, a script: the last argument is that of audience.h */
 };
 
 enum unblock_by { UNBLOCK_WAITER, UNBLOCK_CLIENT }; /* id is a waiter of this origin, or a client */
@@ -64,6 +65,15 @@ struct request {
     const struct bytes *args;
     uint32_t arg_count;
 };
+
+/* Sets the flag, and appends a copy of the argument that it announces. */
+void request_append(struct request *r, enum request_flags flag, struct bytes argument,
+                    struct arena *arena);
+/* How many of a REQ_COMMAND's arguments are the command's own, given that it has no client's id. */
+static inline uint32_t request_own_count(const struct request *r)
+{
+    return r->arg_count - ((r->flags & REQUEST_AUDIENCE) != 0 && r->arg_count > 1);
+}
 
 size_t request_size(const struct request *r);
 void request_encode(struct buf *to, const struct request *r);
@@ -103,7 +113,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 /* What all members can do, agreed upon in CONFIG entries (ARCHITECTURE §5 rule 7): whatever an
  * older build would do otherwise, or not at all, is done from a higher level on. */
 #define FEATURE_LEVEL_FIRST 1
-#define FEATURE_LEVEL_MAX 6 /* of this build; docs/UPGRADE.md lists what each level brought */
+#define FEATURE_LEVEL_MAX 7 /* of this build; docs/UPGRADE.md lists what each level brought */
 #define FEATURE_LEVEL_WAITERS_ASKED 2
 #define FEATURE_LEVEL_SHORT_ROWS 3
 #define FEATURE_LEVEL_LIBRARIES_SHOWN 4 /* pairs() of a script goes over string, redis ... */
@@ -117,6 +127,8 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_FOLLOW 5 /* REPLICAOF: REQ_FOLLOW */
 #define FEATURE_LEVEL_PASSWORD_HASHED 6 /* requirepass is kept as its hash: secrets_kept() */
 #define FEATURE_LEVEL_LOOK 6 /* REQ_LOOK: the time may serve who waits */
+#define FEATURE_LEVEL_AUDIENCE 7 /* REQUEST_AUDIENCE */
+#define FEATURE_LEVEL_SCRIPTS_WAIT 7 /* WAIT and WAITAOF answer in every script */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 
 /* In the payload of a CONFIG entry, of any format: also one that this build cannot read further.

@@ -115,6 +115,9 @@ bool machine_script_only_reads(struct machine *m, const struct command *c,
                                const struct request *r);
 enum script_way machine_script_way(struct machine *m, const struct command *c,
                                    const struct request *r);
+/* Whether r runs a script or function that may call PUBLISH: no source without the word. */
+bool machine_script_may_publish(struct machine *m, const struct command *c,
+                                const struct request *r);
 /* Whether r is an EVAL whose source no entry has stored that was applied here. */
 bool machine_script_is_new(struct machine *m, const struct request *r);
 /* What stores the source of the EVAL r, from arena. */

@@ -23,6 +23,7 @@ struct machine {
     struct exec_host exec_host; /* what commands see: tells the waiters, then options.host */
     struct exec_host bounded_host; /* the same, but what they change goes to effects first */
     struct buf effects;
+    struct bytes audience;      /* of the command that runs (audience.h) */
     uint64_t entry_made;        /* by the requests of this entry that are bounded */
     uint64_t duplicates, expiries;
     struct scripts *scripts;

@@ -740,6 +740,32 @@ enum script_way machine_script_way(struct machine *m, const struct command *c,
                                                                         : SCRIPT_TRY_READ;
 }
 
+static bool mentions_publish(struct bytes text)
+{
+    const struct bytes word = BYTES("publish");
+    for (size_t i = 0; i + word.size <= text.size; i++)
+        if ((bytes_data(text)[i] | 0x20) == 'p' &&
+            bytes_equal_nocase(bytes_of(bytes_data(text) + i, word.size), word))
+            return true;
+    return false;
+}
+
+bool machine_script_may_publish(struct machine *m, const struct command *c,
+                                const struct request *r)
+{
+    uint8_t sha[SHA1_SIZE];
+    if (!(c->flags & CMD_TRY_READ) || (c->flags & CMD_READ))
+        return false;
+    for (uint32_t i = 3; i < r->arg_count; i++) /* the command's name may be an argument */
+        if (r->args[i].size <= strlen("spublish") && mentions_publish(r->args[i]))
+            return true;
+    if (is_eval(c))
+        return mentions_publish(r->args[1]);
+    const bool is_known = strcmp(c->name, "evalsha") == 0 && sha_parse(r->args[1], sha) &&
+                          is_stored(m, sha);
+    return !is_known || mentions_publish(source_load(m->keyspace, sha));
+}
+
 bool machine_script_is_new(struct machine *m, const struct request *r)
 {
     uint8_t sha[SHA1_SIZE];

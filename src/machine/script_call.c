@@ -10,9 +10,11 @@
 
 #include "base/panic.h"
 #include "command/acl_user.h"
+#include "command/args.h"
 #include "command/room.h"
 #include "command/settings.h"
 #include "keyspace/keyspace.h"
+#include "machine/audience.h"
 #include "machine/effects.h"
 #include "machine/machine_internal.h"
 
@@ -100,6 +102,12 @@ static bool is_publish(const struct command *c)
            command_container(c) == NULL;
 }
 
+static bool is_wait(const struct script_run *run, const struct command *c)
+{
+    return (c->flags & CMD_LOCAL) && run->outer->level >= FEATURE_LEVEL_SCRIPTS_WAIT &&
+           (strcmp(c->name, "wait") == 0 || strcmp(c->name, "waitaof") == 0);
+}
+
 /* A replicated switch, for tests, lets DEBUG through. */
 static bool is_denied(const struct script_run *run, const struct command *c)
 {
@@ -108,7 +116,7 @@ static bool is_denied(const struct script_run *run, const struct command *c)
         return run->outer->settings->script_deny_debug;
     const bool answers_at_once =
         (c->flags & CMD_BLOCKING) && run->outer->level >= FEATURE_LEVEL_SCRIPTS_OF_LATER;
-    return (c->flags & CMD_NO_SCRIPT) != 0 && !answers_at_once;
+    return (c->flags & CMD_NO_SCRIPT) != 0 && !answers_at_once && !is_wait(run, c);
 }
 
 /* By the rules at this place of the log, as apply.c's is_allowed(). */
@@ -205,13 +213,28 @@ static bool answer_here(struct script_run *run, struct exec *x)
     return false;
 }
 
+/* WAIT and WAITAOF in the log: nothing that the script wrote is acknowledged before its end. */
+static void answer_wait(struct exec *x)
+{
+    int64_t number;
+    for (uint32_t i = 1; i < x->arg_count; i++)
+        if (!arg_int64(x, i, &number))
+            return;
+    if (strcmp(x->command->name, "waitaof") == 0) {
+        reply_array(x, 2);
+        reply_int64(x, 0);
+    }
+    reply_int64(x, 0);
+}
+
 static void run_local(struct script_run *run, struct exec *x)
 {
     if (answer_here(run, x))
         return;
     if (is_publish(x->command) && !keyspace_is_read_only(x->keyspace)) {
         effects_note_publish(&run->effects->log, x);
-        reply_int64(x, 0);
+        const bool is_shard = strcmp(x->command->name, "spublish") == 0;
+        reply_int64(x, (int64_t)audience_count(run->machine->audience, x->args[1], is_shard));
         return;
     }
     if (keyspace_is_read_only(x->keyspace) && x->client != NULL) {
@@ -220,7 +243,10 @@ static void run_local(struct script_run *run, struct exec *x)
         x->host->local(x->host_context, x);
         return;
     }
-    refuse_local(NULL, x);
+    if (is_wait(run, x->command))
+        answer_wait(x);
+    else
+        refuse_local(NULL, x);
 }
 
 /* --- the call --------------------------------------------------------------------------------- */

@@ -309,6 +309,7 @@ static enum dispatch queue_command(struct incoming *in)
     if (is_out_of_memory(in->conn->server))
         return reject_text(in, "OOM command not allowed when used memory > 'maxmemory'.");
     struct request request = plain_request(in, session->multi_db);
+    pubsub_add_audience(in->conn->server, in->command, &request);
     const bool has_room = session_multi_has_room(session, &request);
     if (has_room && (request.flags & REQUEST_LOCAL) && in->info->has_secret)
         request.args = session_withhold(session, &in->conn->server->arena, &request);
@@ -634,16 +635,9 @@ static enum dispatch refuse_http(struct incoming *in)
 /* One that may wait changes something: the log has to know whose it is (CLIENT UNBLOCK). */
 static void add_client(struct incoming *in, struct request *request)
 {
-    struct arena *arena = &in->conn->server->arena;
-    struct bytes *args = arena_alloc(arena, (in->arg_count + 1) * sizeof(*args));
-    uint8_t *id = arena_alloc(arena, 8);
-    for (uint32_t i = 0; i < in->arg_count; i++)
-        args[i] = in->parsed[i];
+    uint8_t id[8];
     put_le64(id, in->conn->id);
-    args[in->arg_count] = bytes_of(id, 8);
-    request->flags |= REQUEST_CLIENT;
-    request->args = args;
-    request->arg_count++;
+    request_append(request, REQUEST_CLIENT, bytes_of(id, sizeof(id)), &in->conn->server->arena);
 }
 
 static bool is_waiting_write(uint32_t flags)
@@ -667,6 +661,7 @@ static enum dispatch dispatch_script(struct incoming *in)
         return dispatch_read(in, &request);
     }
     request.flags &= REQUEST_NO_TOUCH;
+    pubsub_add_audience(s, in->command, &request);
     if (way == SCRIPT_TO_LOG) {
         if (refusal_lacks_space(s, CMD_WRITE | CMD_DENY_OOM))
             return reject_text(in, refusal_space(s));

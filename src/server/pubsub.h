@@ -105,6 +105,9 @@ struct topic *pubsub_topic(const struct server *s, enum topic_kind kind, struct 
 static inline uint64_t topic_count(const struct topic *t) { return t->local + t->remote; }
 static inline struct bytes topic_name(const struct topic *t) { return bytes_of(t->name, t->size); }
 
+/* Appends the counts to a script that may publish; leaves any other request as it is. */
+void pubsub_add_audience(struct server *s, const struct command *command, struct request *r);
+
 /* --- pubsub_relay.c: to and from other nodes -------------------------------------------------- */
 
 /* false: it is too large to be sent to another node. */

@@ -111,5 +111,32 @@ def counts_follow_subscribers_and_nodes(cluster):
     subscribe_pattern.close()
 
 
+@with_cluster
+def publish_in_a_script_counts_the_subscribers_of_all_nodes(cluster):
+    a, b, c = cluster.nodes
+    listeners = [subscribe(a, "SSUBSCRIBE", "news"), subscribe(a, "SUBSCRIBE", "news"), subscribe(b, "SUBSCRIBE", "news"),
+                 subscribe(b, "PSUBSCRIBE", "n*")]
+    wait_count(c, "news", 2)
+    wait_patterns(c, 1)
+    body = "local n = redis.call('PUBLISH', 'ne' .. 'ws', 'x') redis.call('rpush', 'counts', n) return {n, #ARGV}"
+    assert [c.call("EVAL", body, 0) for _ in range(2)] == [[3, 0]] * 2  # begun as a read, then known to write
+    assert c.call("EVALSHA", c.call("SCRIPT", "LOAD", body), 0, "news", "news") == [3, 2]
+    c.call("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function(_, ARGV) %s end)" % body)
+    assert c.call("FCALL", "f", 0) == [3, 0]
+    client = Client(c.address)
+    assert [client.call(*words) for words in (["MULTI"], ["EVAL", body, 0], ["EXEC"])][2] == [[3, 0]]
+    listeners.append(subscribe(c, "SUBSCRIBE", *range(1000)))  # too many to go with a script
+    by_arguments = "return redis.call(ARGV[1], ARGV[2], 'x')"
+    for name, channel, count in (("publish", "news", 3), ("publish", "no", 1), ("publish", "x", 0), ("spublish", "news", 1)):
+        assert c.call("EVAL", by_arguments, 0, name, channel) == count, (name, channel)
+    for listener in listeners:
+        listener.close()
+    a.kill()
+    a.start()
+    cluster.wait_ready(a)
+    assert a.call("LRANGE", "counts", 0, -1) == [b"3"] * 5
+    cluster.check_equal()
+
+
 TESTS = [a_message_comes_behind_what_it_speaks_of, messages_of_one_publisher_keep_their_order,
-         counts_follow_subscribers_and_nodes]
+         counts_follow_subscribers_and_nodes, publish_in_a_script_counts_the_subscribers_of_all_nodes]

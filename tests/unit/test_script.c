@@ -673,6 +673,19 @@ static void scripts_of_later_servers_run_from_level_5_on(void **state)
     world_clear(&w);
 }
 
+static void wait_answers_in_a_script_from_level_7_on(void **state)
+{
+    (void)state;
+    const char *script = "return {redis.call('wait', 1, 0), redis.call('waitaof', 0, 1, 0)}";
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, FEATURE_LEVEL_SCRIPTS_WAIT - 1);
+    assert_non_null(strstr(apply_script(&w, script), "not allowed from script"));
+    world_raise_level(&w, FEATURE_LEVEL_SCRIPTS_WAIT);
+    assert_string_equal(apply_script(&w, script), "*2\r\n:0\r\n*2\r\n:0\r\n:0\r\n");
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -680,6 +693,7 @@ int main(void)
         cmocka_unit_test(in_the_log_a_key_was_used_just_now),
         cmocka_unit_test(hostile_scripts_end_and_leave_nothing),
         cmocka_unit_test(numbers_as_text_are_paid_for_from_level_5_on),
+        cmocka_unit_test(wait_answers_in_a_script_from_level_7_on),
         cmocka_unit_test(recursion_has_a_bottom),
         cmocka_unit_test(a_script_over_its_budget_leaves_the_rest_of_exec),
         cmocka_unit_test(replicas_come_to_the_same_state),
