@@ -7,6 +7,7 @@
  * Redis): a "-" stands between name and sentence. A line about a command that is unknown to the
  * table and not marked so is a mistake: exit 1. */
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -96,15 +97,15 @@ static const char *since_of(const struct command *c)
 }
 
 /* Options and fields that later versions brought: "version words; version words". */
-static void write_later_parts(const struct command *c, bool follows)
+static void add_later_parts(struct buf *to, const struct command *c, bool follows)
 {
     const struct docs *docs = docs_of(c);
     const char *part = docs == NULL ? NULL : docs->history;
     while (part != NULL && *part != '\0') {
         const int size = (int)strcspn(part, ";"), version = (int)strcspn(part, " ");
         if (is_later(part)) {
-            printf("%swith %.*s (%.*s)", follows ? "; " : "", size - version - 1, part + version + 1,
-                   version, part);
+            buf_printf(to, "%swith %.*s (%.*s)", follows ? "; " : "", size - version - 1,
+                       part + version + 1, version, part);
             follows = true;
         }
         part += size;
@@ -112,33 +113,42 @@ static void write_later_parts(const struct command *c, bool follows)
     }
 }
 
-static void write_row(const struct command *c)
+/* Commands of one group with the same version, verdict and note share a row. */
+#define ROWS_MAX 256
+struct table_row {
+    struct buf names, cells;
+};
+
+static void add_row(struct table_row rows[static ROWS_MAX], const struct command *c)
 {
-    char name[COMMAND_NAME_MAX];
+    char name[COMMAND_NAME_MAX], text[COMMAND_NAME_MAX + 1];
     const struct bytes full = command_full_name(c, name);
-    char text[COMMAND_NAME_MAX + 1], shown[COMMAND_NAME_MAX + 1];
     snprintf(text, sizeof(text), "%.*s", (int)full.size, (const char *)full.data);
-    for (size_t i = 0; i <= full.size; i++) {
-        const char letter = text[i] == '|' ? ' ' : text[i];
-        shown[i] = (char)(letter >= 'a' && letter <= 'z' ? letter - 'a' + 'A' : letter);
-    }
     const char *note = note_of(text);
-    if (!runs(c))
-        printf("| %s | %s | no | %s", shown, since_of(c), note == NULL ? "not supported yet" : note);
-    else
-        printf("| %s | %s | %s | %s", shown, since_of(c), note == NULL ? "yes" : "differs",
-               note == NULL ? "" : note);
-    write_later_parts(c, note != NULL);
-    printf(" |\n");
+    if (note == NULL && !runs(c))
+        note = "not supported yet";
+    const char *verdict = !runs(c) ? "no" : note == NULL ? "yes" : "differs";
+    struct buf cells = {0};
+    buf_printf(&cells, "%s | %s | %s", since_of(c), verdict, note == NULL ? "" : note);
+    add_later_parts(&cells, c, note != NULL);
+    struct table_row *row = rows;
+    while (row->names.size > 0 && !bytes_equal(buf_bytes(&row->cells), buf_bytes(&cells)))
+        row++;
+    CHECK(row + 1 < rows + ROWS_MAX);
+    buf_clear(&row->cells);
+    row->cells = cells;
+    buf_append_string(&row->names, row->names.size > 0 ? ", " : "");
+    for (const char *letter = text; *letter != '\0'; letter++)
+        buf_append_u8(&row->names, *letter == '|' ? ' ' : (uint8_t)toupper(*letter));
 }
 
-static void write_command(const struct command *c)
+static void add_command(struct table_row rows[static ROWS_MAX], const struct command *c)
 {
     if (c->subcommands == NULL)
-        write_row(c);
+        add_row(rows, c);
     else
         for (const struct command *s = c->subcommands; s->name != NULL; s++)
-            write_row(s);
+            add_row(rows, s);
 }
 
 static void check_names(void)
@@ -159,16 +169,22 @@ static void check_names(void)
 static const char *const groups[] = {
     "string", "bitmap", "hyperloglog", "hash", "list", "set", "sorted-set", "stream", "array",
     "geo", "generic", "transactions", "scripting", "pubsub", "connection", "server", "cluster",
-    "raft",
 };
 
 static void write_group(const char *group)
 {
     printf("\n## %s\n\n| command | since | | |\n|---|---|---|---|\n", group);
+    struct table_row rows[ROWS_MAX] = {0};
     const struct command *c;
     for (size_t i = 0; (c = command_at(i)) != NULL; i++)
         if (strcmp(c->group, group) == 0)
-            write_command(c);
+            add_command(rows, c);
+    for (struct table_row *row = rows; row->names.size > 0; row++) {
+        printf("| %.*s | %.*s |\n", (int)row->names.size, (const char *)buf_data(&row->names),
+               (int)row->cells.size, (const char *)buf_data(&row->cells));
+        buf_clear(&row->names);
+        buf_clear(&row->cells);
+    }
 }
 
 static void check_groups(void)
@@ -188,6 +204,13 @@ static void check_groups(void)
 /* What concerns more than one command. */
 static const char differences[] =
     "| area | difference |\n|---|---|\n"
+    "| version | `redis_version` of `INFO` and `HELLO` is 8.8.0; below feature level 7, and in "
+    "scripts, 7.0.15. |\n"
+    "| `newer-replies no` (default) | Where Redis 7.0 and later versions answer differently, the "
+    "answer is that of 7.0. |\n"
+    "| `newer-replies yes` | `XINFO` has the later fields. A consumer that gets nothing is created "
+    "and seen. A waiting `XREADGROUP` gets NOGROUP or WRONGTYPE, not UNBLOCKED. `BITCOUNT` takes a "
+    "start alone. |\n"
     "| persistence | Every acknowledged write is on disk on a majority. `SAVE` and `BGSAVE` write a "
     "`dump.rdb` for backups in Redis's form. |\n"
     "| eviction | `maxmemory` bounds the bytes of keys and values, not the memory of a process. The "

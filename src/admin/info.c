@@ -81,7 +81,7 @@ static void info_server(struct server *s, struct buf *to)
     struct utsname name;
     char run_id[SHA1_HEX_SIZE + 1];
     const uint64_t up_s = (s->now_us - s->started_us) / 1000000;
-    text(to, "redis_version", AVOW_COMPATIBLE_VERSION);
+    text(to, "redis_version", server_redis_version(s));
     text(to, "avow_version", PACKAGE_VERSION);
     text(to, "redis_git_sha1", "00000000");
     text(to, "redis_git_dirty", "0");

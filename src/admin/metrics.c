@@ -52,7 +52,7 @@ static void metrics_server(struct server *s, struct buf *to)
 {
     family(to, "avow_build_info", "gauge", "Always 1; the version is a label.");
     buf_printf(to, "avow_build_info{version=\"%s\",redis_version=\"%s\"} 1\n", PACKAGE_VERSION,
-               AVOW_COMPATIBLE_VERSION);
+               server_redis_version(s));
     gauge_seconds(to, "avow_uptime_seconds", (double)(s->now_us - s->started_us) / 1e6,
                   "Since the process has started.");
     gauge_seconds(to, "avow_time_seconds", (double)s->now_ms / 1e3,

@@ -10,7 +10,6 @@
 #include "command/table.h"
 
 #define PIECE_SIZE ((size_t)64 * 1024) /* bytes looked at in one go */
-#define LEVEL_START_ALONE 6 /* feature level from which on BITCOUNT takes a start without an end */
 
 /* --- bits of strings -------------------------------------------------------------------------- */
 
@@ -191,13 +190,6 @@ static int64_t count_bits(struct object *o, struct bit_range range)
     return count;
 }
 
-/* BITCOUNT with a start alone. */
-static bool may_lack_end(struct exec *x)
-{
-    x->lacks_level = x->level < LEVEL_START_ALONE;
-    return !x->lacks_level;
-}
-
 /* BITCOUNT key [start [end [BYTE | BIT]]] */
 static void bitcount(struct exec *x)
 {
@@ -210,7 +202,8 @@ static void bitcount(struct exec *x)
     bool in_bits = false;
     if (!exists) {
         reply_int64(x, 0);
-    } else if ((x->arg_count == 3 && !may_lack_end(x)) || x->arg_count > 5) {
+    } else if ((x->arg_count == 3 && !settings_reply_newer(x->settings, x->level)) ||
+               x->arg_count > 5) {
         reply_syntax_error(x);
     } else if ((x->arg_count < 3 || arg_int64(x, 2, &start)) &&
                (x->arg_count < 4 || arg_int64(x, 3, &end))) {

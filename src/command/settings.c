@@ -12,6 +12,7 @@
 #include "keyspace/evict.h"
 #include "keyspace/keyspace.h"
 
+#define LEVEL_NEWER_REPLIES 7 /* the setting; at the level before it they are always given */
 #define LEVEL_SET_LISTPACKS 6 /* feature level from which on set-max-listpack-* are there */
 #define SCRIPT_MEMORY_MIN (1024 * 1024)
 #define SCRIPT_MEMORY_LIMIT ((uint64_t)1 << 40)
@@ -285,6 +286,7 @@ static const struct setting settings_table[] = {
      FIELD(list_max_listpack_size)},
     {"maxmemory", NULL, "0", parse_memory, print_number, FIELD(maxmemory)},
     {"maxmemory-policy", NULL, "noeviction", parse_policy, print_policy, FIELD(maxmemory_policy)},
+    {"newer-replies", NULL, "no", parse_bool, print_bool, FIELD(newer_replies)},
     {"notify-keyspace-events", NULL, "", parse_events, print_events,
      FIELD(notify_keyspace_events)},
     {"proto-max-bulk-len", NULL, "536870912", parse_bulk_len, print_number,
@@ -333,10 +335,17 @@ const struct setting *setting_at(size_t n)
     return n < ARRAY_COUNT(settings_table) ? &settings_table[n] : NULL;
 }
 
+bool settings_reply_newer(const struct settings *s, uint32_t level)
+{
+    return s->newer_replies || level == LEVEL_NEWER_REPLIES - 1;
+}
+
 uint32_t setting_level(const struct setting *s)
 {
     if (s->field == FIELD(set_max_listpack_entries) || s->field == FIELD(set_max_listpack_value))
         return LEVEL_SET_LISTPACKS;
+    if (s->field == FIELD(newer_replies))
+        return LEVEL_NEWER_REPLIES;
     if (s->parse == parse_idmp_duration || s->parse == parse_idmp_maxsize)
         return STREAM_LEVEL_PRODUCERS;
     return s->field == FIELD(apply_bytes_max) ? ROOM_LEVEL : 0;

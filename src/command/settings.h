@@ -48,6 +48,7 @@ struct settings {
     uint64_t script_writes_max; /* bytes: what one script changes, as it was and as it is */
     uint32_t notify_keyspace_events; /* enum event_class */
     bool active_expire;
+    bool newer_replies; /* settings_reply_newer() */
     bool script_deny_debug; /* DEBUG SET-DISABLE-DENY-SCRIPTS sets it to no */
     struct setting_text requirepass; /* empty: none */
 };
@@ -98,5 +99,9 @@ void event_classes_print(uint32_t classes, struct buf *out);
 
 /* "1gb", "100", "5mb" ... as Redis's memtoull: k m g are powers of 1000, kb mb gb of 1024. */
 bool memory_size_parse(struct bytes text, uint64_t *size);
+
+/* Whether a request that Redis 7.0 answers one way, and later versions another, gets the later
+ * answer at this feature level. */
+bool settings_reply_newer(const struct settings *s, uint32_t level);
 
 #endif

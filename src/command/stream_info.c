@@ -1,5 +1,6 @@
 /* stream_info.c -- XINFO: what there is to know about streams, groups and consumers. */
 
+#include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/stream_producers.h"
 #include "command/table.h"
@@ -82,7 +83,7 @@ static void reply_full_group(struct exec *x, struct stream *s, const struct stre
 {
     struct consumer_cursor cursor;
     struct stream_consumer c;
-    const bool tells_active = x->level >= STREAM_LEVEL_ACTIVE;
+    const bool tells_active = settings_reply_newer(x->settings, x->level);
     reply_map(x, tells_active ? 8 : 7);
     pair_bulk(x, "name", g->name);
     pair_id(x, "last-delivered-id", g->last);
@@ -181,7 +182,7 @@ static void xinfo_stream(struct exec *x)
     if (!open_stream(x, &s))
         return;
     if (parse_full(x, &full, &count)) {
-        const bool tells_producers = x->level >= STREAM_LEVEL_PRODUCERS;
+        const bool tells_producers = settings_reply_newer(x->settings, x->level);
         reply_map(x, (full ? 9u : 10u) + (tells_producers ? 6u : 0u));
         pair_int64(x, "length", (int64_t)object_count(&s.object));
         pair_int64(x, "radix-tree-keys", (int64_t)s.node_count);
@@ -231,7 +232,7 @@ static void reply_consumers(struct exec *x, struct stream *s, const struct strea
     reply_array(x, g->consumer_count);
     consumer_walk(&s->object, g, &cursor);
     while (consumer_next(&cursor, &c)) {
-        const bool tells_active = x->level >= STREAM_LEVEL_ACTIVE;
+        const bool tells_active = settings_reply_newer(x->settings, x->level);
         reply_map(x, tells_active ? 4 : 3);
         pair_bulk(x, "name", c.name);
         pair_int64(x, "pending", (int64_t)c.pending);

@@ -1,5 +1,6 @@
 /* stream_pending.c -- what is delivered, not acknowledged: XACK, XPENDING, XCLAIM, XAUTOCLAIM. */
 
+#include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/table.h"
 
@@ -189,7 +190,7 @@ static void touch_claimer(struct exec *x, struct claim *c)
 /* Before anything is claimed: who claims is there, whether it gets anything or not. */
 static void begin_claims(struct exec *x, struct claim *c)
 {
-    if (x->level >= STREAM_LEVEL_ACTIVE)
+    if (settings_reply_newer(x->settings, x->level))
         touch_claimer(x, c);
 }
 

@@ -327,7 +327,7 @@ static void deliver_stream(struct exec *x, struct serving *v, uint32_t i, struct
         d.claims && reclaim_is_due(x, s, &d.group, v->read->idle_min_ms, v->look_ms);
     const bool has_new = is_for_new(id) && has_behind(s, d.group.last);
     const bool has_any = !is_for_new(id) || has_idle || has_new;
-    if (has_any || (x->level >= STREAM_LEVEL_ACTIVE && is_first_run(x))) {
+    if (has_any || (settings_reply_newer(x->settings, x->level) && is_first_run(x))) {
         bool created;
         d.consumer = consumer_touch(s, &d.group, v->read->consumer, keyspace_now(x->keyspace),
                                     &created);
@@ -452,6 +452,17 @@ static bool group_stands(struct exec *x, const struct stream_read *r, uint32_t i
     return found;
 }
 
+/* The same since Redis 7.2: with the errors of a request that has not waited. */
+static bool may_read_group(struct exec *x, const struct stream_read *r, uint32_t i)
+{
+    struct stream s;
+    if (!stream_open(x, r->key + i, &s))
+        return false;
+    const bool found = has_group(x, r, i, &s);
+    object_close(&s.object);
+    return found;
+}
+
 /* It has waited, and one of its streams may have something now: only that one is read. */
 static void read_waited(struct exec *x, struct stream_read *r)
 {
@@ -461,7 +472,8 @@ static void read_waited(struct exec *x, struct stream_read *r)
         i++;
         CHECK(i < r->key_count);
     }
-    if (r->is_group && !group_stands(x, r, i))
+    if (r->is_group && !(x->settings->newer_replies ? may_read_group(x, r, i)
+                                                    : group_stands(x, r, i)))
         return;
     if (!r->is_group && !arg_stream_id(x, r->key + r->key_count + i, &id))
         return;

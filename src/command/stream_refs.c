@@ -275,7 +275,7 @@ uint64_t stream_trim_refs(struct exec *x, struct stream *s, const struct stream_
 
 const struct command stream_refs_commands[] = {
     {.name = "xackdel", .run = xackdel, .arity = -6, .flags = CMD_WRITE | CMD_FAST, .level = 5,
-     .keys = {KEY(1, KEY_RW | KEY_DELETE)},
+     .keys = {KEY(1, KEY_RW | KEY_UPDATE | KEY_DELETE)},
      .acl = ACL_STREAM, .group = "stream", .since = "8.2.0", .complexity = "O(1)",
      .summary = "Marks entries of a group as done, and deletes them."},
     {.name = "xdelex", .run = xdelex, .arity = -5, .flags = CMD_WRITE | CMD_FAST, .level = 5,

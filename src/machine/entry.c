@@ -465,7 +465,7 @@ static const struct bytes *shown_args(const struct request *r, struct arena *are
 static void describe_args(const struct request *r, struct arena *arena, struct buf *to)
 {
     const struct bytes *shown = shown_args(r, arena);
-    for (uint32_t i = 0; i < MIN(r->arg_count, DESCRIBE_ARGS_MAX); i++)
+    for (uint32_t i = 0; i < MIN(request_own_count(r), DESCRIBE_ARGS_MAX); i++)
         if (r->kind == REQ_PART && i > 0) /* of a request that may hold a password anywhere */
             buf_printf(to, " ...(%zu bytes)", r->args[i].size);
         else
@@ -494,7 +494,6 @@ static void describe_request(const struct request *r, struct arena *arena, struc
         struct request command = *r;
         if ((r->flags & REQUEST_CLIENT) != 0 && has_client(r))
             command.arg_count--;
-        command.arg_count = request_own_count(&command);
         buf_printf(to, "db%u", r->db);
         describe_args(&command, arena, to);
     } else if (r->kind == REQ_EXEC) {

@@ -129,6 +129,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_LOOK 6 /* REQ_LOOK: the time may serve who waits */
 #define FEATURE_LEVEL_AUDIENCE 7 /* REQUEST_AUDIENCE */
 #define FEATURE_LEVEL_SCRIPTS_WAIT 7 /* WAIT and WAITAOF answer in every script */
+#define FEATURE_LEVEL_REDIS_8 7 /* redis_version is 8.8.0 */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 
 /* In the payload of a CONFIG entry, of any format: also one that this build cannot read further.

@@ -531,6 +531,9 @@ static enum dispatch reject_unknown(struct incoming *in, const struct command *p
     if (is_known && !is_permitted(in, parent, &outcome))
         return outcome;
     command_unknown_text(in->parsed, in->arg_count, &text);
+    const char *const absent = refusal_absent(in->parsed[0]);
+    if (absent != NULL)
+        buf_printf(&text, "(AvowDB has no %s)", absent);
     outcome = reject(in, buf_bytes(&text));
     buf_clear(&text);
     return outcome;

@@ -67,7 +67,7 @@ static void reply_hello(struct conn *c, struct exec *x)
     reply_bulk_string(x, "server");
     reply_bulk_string(x, "redis");
     reply_bulk_string(x, "version");
-    reply_bulk_string(x, AVOW_COMPATIBLE_VERSION);
+    reply_bulk_string(x, server_redis_version(c->server));
     reply_bulk_string(x, "proto");
     reply_int64(x, c->session.protocol);
     reply_bulk_string(x, "id");

@@ -106,10 +106,12 @@ void local_no_cluster(struct server *s, struct conn *c, struct exec *x)
 
 void local_lolwut(struct server *s, struct conn *c, struct exec *x)
 {
-    (void)s;
     (void)c;
-    reply_verbatim(x, "txt", BYTES("AvowDB: every acknowledged write is durable on a majority.\n"
-                                   "Redis ver. " AVOW_COMPATIBLE_VERSION "\n"));
+    struct buf text = {0};
+    buf_printf(&text, "AvowDB: every acknowledged write is durable on a majority.\nRedis ver. %s\n",
+               server_redis_version(s));
+    reply_verbatim(x, "txt", buf_bytes(&text));
+    buf_clear(&text);
 }
 
 /* --- WAIT ------------------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 #include "server/refusal.h"
 
 #include "command/command.h"
+#include "command/glob.h"
 #include "node/wire.h"
 #include "server/server.h"
 
@@ -14,6 +15,25 @@ const char *refusal_service(const struct server *s)
                ? "CLUSTERDOWN this node was removed from its cluster, not executed: use a member"
                : "CLUSTERDOWN this node is quarantined, since it lacks or differs from what a "
                  "majority has, not executed: use another node (RAFT DOCTOR says what to do)";
+}
+
+const char *refusal_absent(struct bytes name)
+{
+    static const struct {
+        const char *what, *patterns[14];
+    } parts[] = {
+        {"vector sets", {"vadd", "vcard", "vdim", "vemb", "v[gs]etattr", "vinfo", "vismember",
+                         "vlinks", "vrandmember", "vrange", "vrem", "vsim"}},
+        {"JSON documents", {"json.*"}},
+        {"search", {"ft.*"}},
+        {"time series", {"ts.*"}},
+        {"sketches", {"bf.*", "cf.*", "cms.*", "topk.*", "tdigest.*"}},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
+        for (const char *const *pattern = parts[i].patterns; *pattern != NULL; pattern++)
+            if (glob_match(bytes_from_string(*pattern), name, true))
+                return parts[i].what;
+    return NULL;
 }
 
 const char *refusal_judge(const struct server *s)

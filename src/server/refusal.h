@@ -6,11 +6,14 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include "base/bytes.h"
 
 struct server;
 
 /* Why it serves nobody any more. */
 const char *refusal_service(const struct server *s);
+/* What an unknown command belongs to, if that is a part of Redis that is not here; else NULL. */
+const char *refusal_absent(struct bytes name);
 /* Why nobody can say who may do what. */
 const char *refusal_judge(const struct server *s);
 /* Why no more requests are taken, though clients are read; NULL: they are, or soon will be. */

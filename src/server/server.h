@@ -36,7 +36,6 @@
 #include "server/stats.h"
 #include "server/tracking.h"
 
-#define AVOW_COMPATIBLE_VERSION "7.0.15" /* of Redis: what clients look at */
 #define HOLDS_MAX CONN_REQUESTS_PER_TURN
 #define CONNS_BY_ID 4096 /* chains of connections with ids that leave the same rest */
 
@@ -242,5 +241,12 @@ extern const struct shard_host server_shard_host;
 bool server_poll_script(struct server *s, const struct exec *x, bool may_end);
 /* It has ended. */
 void server_end_script(struct server *s);
+
+/* The version of Redis whose data commands are all there at the cluster's feature level. Clients
+ * choose their commands by it. */
+static inline const char *server_redis_version(const struct server *s)
+{
+    return s->status.level >= FEATURE_LEVEL_REDIS_8 ? "8.8.0" : "7.0.15";
+}
 
 #endif

@@ -120,7 +120,7 @@ part('errors', async ([a]) => {
 });
 
 part('looking-around', async ([a]) => {
-  assert.match(await a.info('server'), /redis_version:7\./);
+  assert.match(await a.info('server'), /redis_version:8\.8\./);
   assert.ok((await a.commandCount()) > 200);
   assert.strictEqual((await a.configGet('maxmemory')).maxmemory, '0');
   assert.ok((await a.clientInfo()).id > 0);

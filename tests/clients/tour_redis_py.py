@@ -149,7 +149,7 @@ def errors(a, b, c):
 
 
 def looking_around(a, b, c):
-    assert a.ping() is True and b.info("server")["redis_version"].startswith("7.")
+    assert a.ping() is True and b.info("server")["redis_version"].startswith("8.8.")
     assert a.config_get("maxmemory") == {"maxmemory": "0"}
     assert a.client_setname("tour") and a.client_getname() in ("tour", b"tour")
     assert any(line["name"] == "tour" for line in a.client_list())

@@ -1,7 +1,9 @@
 """info_tests.py -- what clients, exporters and balancers read from INFO and ROLE of Redis."""
 import time
 
-from avow import Cluster
+from avow import Client, Cluster
+from config_tests import refused
+from snapshot_tests import wait_for
 
 # INFO everything of Redis 7.0.15, but for statistics by command, error and database.
 FIELDS = """
@@ -87,4 +89,24 @@ def info_has_the_fields_of_redis_and_says_the_same_server_on_every_node():
         assert nodes[2].info("server")["run_id"] == before
 
 
-TESTS = [info_has_the_fields_of_redis_and_says_the_same_server_on_every_node]
+def one_setting_chooses_between_the_answers_of_redis_7_0_and_later_ones() -> None:
+    with Cluster(3, namespaces=False) as cluster:
+        cluster.form()
+        node, client = cluster.nodes[0], Client(cluster.nodes[1].address)
+        assert node.info("server")["redis_version"] == "8.8.0" and b"8.8.0" in node.call("HELLO")
+        assert refused(client, "JSON.GET", "k").endswith("(AvowDB has no JSON documents)")
+        for fields, consumers, error in ((20, 0, "UNBLOCKED"), (32, 1, "NOGROUP")):
+            client.call("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+            assert len(client.call("XINFO", "STREAM", "s")) == fields
+            assert client.call("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">") is None
+            assert len(client.call("XINFO", "CONSUMERS", "s", "g")) == consumers
+            client.send("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", "s", ">")
+            wait_for("it does not wait", lambda: cluster.nodes[1].info("clients")["blocked_clients"] == "1")
+            node.call("DEL", "s")
+            assert refused(client, "PING").startswith(error) and client.receive() == b"PONG"
+            node.call("CONFIG", "SET", "newer-replies", "yes")
+        cluster.check_equal()
+
+
+TESTS = [one_setting_chooses_between_the_answers_of_redis_7_0_and_later_ones,
+         info_has_the_fields_of_redis_and_says_the_same_server_on_every_node]
