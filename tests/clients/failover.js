@@ -1,0 +1,49 @@
+// failover.js LIBRARY MODE PORT... -- counts until SIGTERM, while tests/clients/run kills leaders.
+'use strict';
+const assert = require('assert');
+const Redis = require('ioredis');
+const {createClient, createCluster, createSentinel, ErrorReply} = require('redis');
+
+const [library, mode, ...ports] = process.argv.slice(2);
+const nodes = ports.map((port) => ({host: '127.0.0.1', port: Number(port)}));
+const socket = {connectTimeout: 1000, reconnectStrategy: 100};
+// node-redis 5.9 never reconnects after a reset during its CLIENT SETINFO, with Redis as here.
+const quiet = {disableClientInfo: true};
+const retrying = {retryStrategy: () => 100, connectTimeout: 1000, maxRetriesPerRequest: null};
+const clients = {
+  'ioredis plain': () => new Redis({...nodes[0], ...retrying}),
+  'ioredis cluster': () => new Redis.Cluster(nodes, {clusterRetryStrategy: () => 100, redisOptions: {connectTimeout: 1000}}),
+  'ioredis sentinel': () => new Redis({sentinels: nodes, name: 'mymaster', sentinelRetryStrategy: () => 100, ...retrying}),
+  'node-redis plain': () => createClient({socket: {...nodes[0], ...socket}, ...quiet}),
+  'node-redis cluster': () => createCluster({rootNodes: nodes.map((node) => ({socket: node})), defaults: {socket, ...quiet}}),
+  'node-redis sentinel': () => createSentinel({name: 'mymaster', sentinelRootNodes: nodes, scanInterval: 500,
+    nodeClientOptions: quiet, sentinelClientOptions: quiet}),
+};
+
+let isStopped = false;
+process.on('SIGTERM', () => { isStopped = true; });
+
+async function main() {
+  const client = clients[`${library} ${mode}`]();
+  client.on('error', () => {});
+  if (library === 'node-redis') await client.connect();
+  if (client instanceof Redis.Cluster) {
+    assert.strictEqual(await client.mset('{a}1', 'x', 'b', 'y'), 'OK'); // of two slots
+    assert.ok(client.nodes('all').length >= 2);
+  }
+  let sure = 0, unsure = 0;
+  while (!isStopped) {
+    try {
+      await client.incr('counter');
+      sure++;
+    } catch (error) {
+      const isReply = error instanceof ErrorReply || error instanceof Redis.ReplyError;
+      if (isReply && !error.message.startsWith('LOADING')) throw error; // a Redis that restarts has no other
+      unsure++;
+      await new Promise((done) => setTimeout(done, 20));
+    }
+  }
+  console.log(sure, unsure);
+}
+
+main().then(() => process.exit(0), (error) => { console.error(error); process.exit(1); });
