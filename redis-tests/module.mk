@@ -17,4 +17,9 @@ check-redis-all: avow-server
 	done; exit $$failed
 .PHONY: check-redis check-redis-all
 
+check-newer: tests/unit/command_shell
+	python3 $(srcdir)/redis-tests/check-newer
+.PHONY: check-newer
+EXTRA_DIST += redis-tests/check-newer deps/newer-server.sh
+
 dist_check_SCRIPTS += redis-tests/check-bar
