@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Installs what AvowDB is built and tested with: packages of the distribution, nothing else.
 # Does nothing, quietly, when all are there.
-# Usage: deps/install.sh [--test | --redis | --ship | --debian | --dashboard | --browser]
+# Usage: deps/install.sh [--test | --lint | --redis | --ship | --debian | --dashboard | --browser]
 #   --test       what the tests of the server need, too
+#   --lint       only the linters of utils/lint/run
 #   --redis      a redis-server to compare with and to copy from
 #   --ship       what packages and containers are made and tested with, too
 #   --debian     only what makes another Debian to test in
@@ -23,6 +24,7 @@ case ${1:-} in
 "") wanted=$build ;;
 --test) wanted="$build $test_only $node" ;;
 --ship) wanted="$build $test_only $ship_only" ;;
+--lint) wanted="git clang-format clang-tidy shellcheck flake8 mypy $node" ;;
 --redis) wanted=redis-server ;;
 --debian) wanted=debootstrap ;;
 --dashboard) wanted=$node ;;
