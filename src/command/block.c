@@ -20,7 +20,7 @@ bool arg_timeout(struct exec *x, uint32_t n, uint64_t *timeout_ms)
     return true;
 }
 
-bool block_wait(struct exec *x, const struct block *wish)
+bool block_wait(struct exec *x, const struct wish *wish)
 {
     if (x->block == NULL || x->in_exec || x->in_script)
         return false;
@@ -36,7 +36,7 @@ static bool is_to_be_looked_at(const struct exec *x, struct bytes key)
     return x->block == NULL || x->block->ready == NULL || bytes_equal(*x->block->ready, key);
 }
 
-bool block_open(struct exec *x, const struct block *wish, struct object *o)
+bool block_open(struct exec *x, const struct wish *wish, struct object *o)
 {
     for (uint32_t i = wish->first; i < wish->first + wish->count; i++) {
         if (!is_to_be_looked_at(x, x->args[i]))

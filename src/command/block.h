@@ -11,7 +11,7 @@
 
 #include "command/args.h"
 
-struct block {
+struct wish {
     const struct bytes *ready; /* in: the key to serve, and no other; NULL: the first run */
     bool waits;                /* out: nothing was done or said */
     /* out, while it waits: */
@@ -27,10 +27,10 @@ struct block {
 bool arg_timeout(struct exec *x, uint32_t n, uint64_t *timeout_ms);
 
 /* Notes that x waits as wish says; false: it may not. */
-bool block_wait(struct exec *x, const struct block *wish);
+bool block_wait(struct exec *x, const struct wish *wish);
 
 /* Opens the first key of wish that exists, when served the one that became ready. False: there is
  * none and x waits or has replied with a null array, or one is of another type: it replied. */
-bool block_open(struct exec *x, const struct block *wish, struct object *o);
+bool block_open(struct exec *x, const struct wish *wish, struct object *o);
 
 #endif

@@ -99,7 +99,7 @@ struct exec {
     const struct exec_host *host;
     void *host_context;
     void *client;                    /* whom local() answers; NULL elsewhere than at the origin */
-    struct block *block;             /* block.h; NULL: it may not wait */
+    struct wish *block;             /* block.h; NULL: it may not wait */
     bool in_exec, in_script;
     bool leaves_unused;              /* CLIENT NO-TOUCH: keys that it looks at */
     const struct exec *script;       /* in_script: the one that runs the script */

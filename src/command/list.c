@@ -182,14 +182,14 @@ static void blmpop(struct exec *x)
     struct object list;
     if (!multi_pop_parse(x, 2, ends, &m))
         return;
-    struct block wish = {.type = TYPE_LIST, .first = m.key, .count = m.key_count};
+    struct wish wish = {.type = TYPE_LIST, .first = m.key, .count = m.key_count};
     if (arg_timeout(x, 1, &wish.timeout_ms) && block_open(x, &wish, &list))
         pop_multi(x, &list, &m);
 }
 
 static void blocking_pop(struct exec *x, enum list_end end)
 {
-    struct block wish = {.type = TYPE_LIST, .first = 1, .count = x->arg_count - 2};
+    struct wish wish = {.type = TYPE_LIST, .first = 1, .count = x->arg_count - 2};
     struct object list;
     if (!arg_timeout(x, x->arg_count - 1, &wish.timeout_ms) || !block_open(x, &wish, &list))
         return;

@@ -54,7 +54,7 @@ static void move(struct exec *x, enum list_end from, enum list_end to)
 /* With the timeout as argument n. What may not wait is answered as LMOVE is. */
 static void blocking_move(struct exec *x, uint32_t n, enum list_end from, enum list_end to)
 {
-    struct block wish = {.type = TYPE_LIST, .first = 1, .count = 1};
+    struct wish wish = {.type = TYPE_LIST, .first = 1, .count = 1};
     struct object source;
     if (!arg_timeout(x, n, &wish.timeout_ms) || !open_key(x, 1, TYPE_LIST, &source))
         return;
@@ -207,7 +207,7 @@ static void lmovem(struct exec *x)
 /* BLMOVEM source destination LEFT | RIGHT LEFT | RIGHT timeout [... as LMOVEM] */
 static void blmovem(struct exec *x)
 {
-    struct block wish = {.type = TYPE_LIST, .first = 1, .count = 1};
+    struct wish wish = {.type = TYPE_LIST, .first = 1, .count = 1};
     struct list_move m;
     if (!parse_list_move(x, 6, &m) || !arg_timeout(x, 5, &wish.timeout_ms))
         return;

@@ -410,7 +410,7 @@ static bool may_deliver(struct exec *x, const struct stream_read *r, const struc
 static void wait_for_entries(struct exec *x, const struct stream_read *r,
                              const struct stream_id *ids, uint64_t look_ms)
 {
-    struct block wish = {.type = TYPE_STREAM, .first = r->key, .count = r->key_count,
+    struct wish wish = {.type = TYPE_STREAM, .first = r->key, .count = r->key_count,
                          .timeout_ms = (uint64_t)r->block_ms, .wants_gone = r->is_group,
                          .look_ms = look_ms};
     if (r->block_ms < 0 || !block_wait(x, &wish)) {

@@ -414,14 +414,14 @@ static void bzmpop(struct exec *x)
     struct object zset;
     if (!multi_pop_parse(x, 2, pop_ends, &m))
         return;
-    struct block wish = {.type = TYPE_ZSET, .first = m.key, .count = m.key_count};
+    struct wish wish = {.type = TYPE_ZSET, .first = m.key, .count = m.key_count};
     if (arg_timeout(x, 1, &wish.timeout_ms) && block_open(x, &wish, &zset))
         pop_multi(x, &zset, &m);
 }
 
 static void blocking_pop(struct exec *x, enum direction direction)
 {
-    struct block wish = {.type = TYPE_ZSET, .first = 1, .count = x->arg_count - 2};
+    struct wish wish = {.type = TYPE_ZSET, .first = 1, .count = x->arg_count - 2};
     struct object zset;
     if (!arg_timeout(x, x->arg_count - 1, &wish.timeout_ms) || !block_open(x, &wish, &zset))
         return;

@@ -126,7 +126,7 @@ static void settle_groups(const struct level *l)
 
 static struct group *group_at(const struct level *l, struct sorted_position p)
 {
-    struct node *n = sorted_at(&l->order, p);
+    struct table_node *n = sorted_at(&l->order, p);
     return n == NULL ? NULL : container_of(n, struct group, node);
 }
 
@@ -189,7 +189,7 @@ static void find_place(struct cache_cursor *cursor, struct cache_walk *w, const 
     if (group != NULL) {
         sorted_settle(&group->rows, ROW_KEY);
         struct sorted_position p = sorted_seek(&group->rows, key, ROW_KEY);
-        const struct node *n = sorted_at(&group->rows, p);
+        const struct table_node *n = sorted_at(&group->rows, p);
         const bool is_key = n != NULL && bytes_equal(table_key(&cursor->cache->table, n), key);
         bool is_found = n != NULL;
         if (cursor->direction == FORWARD && is_key && !cursor->inclusive) {

@@ -23,7 +23,7 @@ void level_init(struct level *l)
     table_init(&l->groups, offsetof(struct group, key));
 }
 
-static struct group *group_of(struct node *n)
+static struct group *group_of(struct table_node *n)
 {
     return container_of(n, struct group, node);
 }
@@ -121,20 +121,20 @@ void level_drop_group(struct level *l, struct group *group)
 }
 
 /* The rows that were added last, oldest first. */
-static void take_ungrouped(const struct level *l, struct node **rows)
+static void take_ungrouped(const struct level *l, struct table_node **rows)
 {
     uint32_t left = l->ungrouped;
     for (const struct pile_part *part = l->dirty.top; left > 0; part = part->below) {
         const size_t size = pile_part_count(&l->dirty, part), count = MIN(size, (size_t)left);
         left -= (uint32_t)count;
-        memcpy(rows + left, part->nodes + size - count, count * sizeof(struct node *));
+        memcpy(rows + left, part->nodes + size - count, count * sizeof(struct table_node *));
     }
 }
 
 /* Groups lie all over the memory, so each step asks for what the next one looks at. */
 void level_group_rows(struct level *l)
 {
-    struct node *rows[UNGROUPED_MAX];
+    struct table_node *rows[UNGROUPED_MAX];
     struct group *groups[UNGROUPED_MAX];
     uint32_t hashes[UNGROUPED_MAX];
     const uint32_t count = l->ungrouped;

@@ -14,7 +14,7 @@
 #include "keyspace/table.h"
 
 struct row {
-    struct node node;
+    struct table_node node;
     uint32_t value_size;
     uint32_t epoch_low;
     uint16_t epoch_high;
@@ -41,7 +41,7 @@ static inline struct bytes row_key(const struct row *row)
     return bytes_of(row->key, row->node.key_size);
 }
 
-static inline struct row *row_of(struct node *n)
+static inline struct row *row_of(struct table_node *n)
 {
     return n == NULL ? NULL : container_of(n, struct row, node);
 }

@@ -36,7 +36,7 @@
 #include "kv/kv.h"
 
 struct group {
-    struct node node; /* its key: what the keys of its rows begin with */
+    struct table_node node; /* its key: what the keys of its rows begin with */
     struct sorted rows;
     bool is_unordered; /* has no row in order, and stands in no order itself */
     uint8_t key[];

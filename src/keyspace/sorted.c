@@ -13,7 +13,7 @@
 #define PART_FIRST 8u /* nodes in the first part of a pile: many sets are small. It has 80 bytes, */
 #define PART_LAST 638u /* and the last ones 5120: sizes that the allocator has */
 
-static struct bytes key_of(const struct node *n, size_t key_offset)
+static struct bytes key_of(const struct table_node *n, size_t key_offset)
 {
     return bytes_of((const uint8_t *)n + key_offset, n->key_size);
 }
@@ -46,11 +46,11 @@ void sorted_clear(struct sorted *s)
 
 /* --- piles ------------------------------------------------------------------------------------ */
 
-void pile_add(struct pile *p, struct node *n)
+void pile_add(struct pile *p, struct table_node *n)
 {
     if (p->count == p->capacity) {
         const uint32_t capacity = p->top == NULL ? PART_FIRST : MIN(2 * p->capacity + 2, PART_LAST);
-        struct pile_part *part = xmalloc(sizeof(*part) + capacity * sizeof(struct node *));
+        struct pile_part *part = xmalloc(sizeof(*part) + capacity * sizeof(struct table_node *));
         part->below = p->top;
         part->capacity = capacity;
         *p = (struct pile){.top = part, .capacity = capacity};
@@ -66,11 +66,11 @@ void pile_drop_part(struct pile *p)
     *p = (struct pile){below, count, count};
 }
 
-struct node *pile_take(struct pile *p)
+struct table_node *pile_take(struct pile *p)
 {
     if (p->top == NULL)
         return NULL;
-    struct node *n = p->top->nodes[--p->count];
+    struct table_node *n = p->top->nodes[--p->count];
     if (p->count == 0)
         pile_drop_part(p);
     return n;

@@ -19,7 +19,7 @@
 
 struct sorted_item {
     uint64_t head; /* of the key, behind what all have in common; zeros behind its end */
-    struct node *node;
+    struct table_node *node;
 };
 
 struct sorted_chunk {
@@ -31,7 +31,7 @@ struct sorted_chunk {
 struct pile_part {
     struct pile_part *below;
     size_t capacity;
-    struct node *nodes[];
+    struct table_node *nodes[];
 };
 
 struct pile {
@@ -44,8 +44,8 @@ static inline size_t pile_part_count(const struct pile *p, const struct pile_par
     return part == p->top ? p->count : part->capacity;
 }
 
-void pile_add(struct pile *p, struct node *n);
-struct node *pile_take(struct pile *p); /* NULL: it is empty */
+void pile_add(struct pile *p, struct table_node *n);
+struct table_node *pile_take(struct pile *p); /* NULL: it is empty */
 void pile_drop_part(struct pile *p);    /* the one on top, of one that is not empty */
 void pile_clear(struct pile *p);        /* the nodes are the caller's */
 
@@ -64,7 +64,7 @@ struct sorted_position {
 
 void sorted_clear(struct sorted *s); /* the nodes are the caller's */
 
-static inline void sorted_add(struct sorted *s, struct node *n)
+static inline void sorted_add(struct sorted *s, struct table_node *n)
 {
     pile_add(&s->pending, n);
 }
@@ -86,7 +86,7 @@ struct sorted_position sorted_seek(const struct sorted *s, struct bytes key, siz
 void sorted_remove(struct sorted *s, struct sorted_position p, size_t count);
 
 /* The node at p, NULL at the end. */
-static inline struct node *sorted_at(const struct sorted *s, struct sorted_position p)
+static inline struct table_node *sorted_at(const struct sorted *s, struct sorted_position p)
 {
     return p.chunk < s->chunk_count ? s->chunks[p.chunk]->items[p.slot].node : NULL;
 }

@@ -126,7 +126,7 @@ uint32_t table_hash(struct bytes key)
 
 /* --- one bucket ------------------------------------------------------------------------------- */
 
-static bool has_key(const struct table *t, const struct node *n, struct bytes key)
+static bool has_key(const struct table *t, const struct table_node *n, struct bytes key)
 {
     node_ask(n);
     return n->key_size == key.size &&
@@ -159,7 +159,7 @@ void table_ask(const struct table *t, uint32_t hash)
     __builtin_prefetch(bucket_at(t, table_bucket(t, hash)));
 }
 
-struct node *table_guess(const struct table *t, uint32_t hash)
+struct table_node *table_guess(const struct table *t, uint32_t hash)
 {
     const struct table_bucket *b = bucket_at(t, table_bucket(t, hash));
     const uint64_t found = candidates(b, hash);
@@ -169,7 +169,7 @@ struct node *table_guess(const struct table *t, uint32_t hash)
 
 void table_ask_item(const struct table *t, uint32_t hash)
 {
-    const struct node *n = table_guess(t, hash);
+    const struct table_node *n = table_guess(t, hash);
     if (n != NULL) /* else not there, or in a bucket behind this one */
         node_ask(n);
 }
@@ -227,7 +227,7 @@ size_t table_bucket_size(const struct table *t, size_t bucket)
     return size + size_of(b);
 }
 
-struct node *table_at(const struct table *t, size_t bucket, size_t place)
+struct table_node *table_at(const struct table *t, size_t bucket, size_t place)
 {
     const struct table_bucket *b = find_place(t, bucket, &place);
     return table_node(&b->slots[place]);
@@ -268,7 +268,7 @@ void table_remove_at(struct table *t, size_t bucket, size_t place)
 void table_remove(struct table *t, uint32_t hash, const struct table_slot *slot)
 {
     const size_t bucket = table_bucket(t, hash);
-    const struct node *n = table_node(slot);
+    const struct table_node *n = table_node(slot);
     size_t place = table_bucket_size(t, bucket) - 1;
     while (table_at(t, bucket, place) != n)
         place--;
@@ -327,19 +327,19 @@ static void split_one(struct table *t)
     }
 }
 
-static struct table_slot slot_for(struct node *n, uint64_t kept)
+static struct table_slot slot_for(struct table_node *n, uint64_t kept)
 {
     const uint64_t address = (uintptr_t)n;
     CHECK(address >> TABLE_ADDRESS_BITS == 0);
     return (struct table_slot){kept << TABLE_ADDRESS_BITS | address};
 }
 
-void table_replace(struct table_slot *slot, struct node *n)
+void table_replace(struct table_slot *slot, struct table_node *n)
 {
     *slot = slot_for(n, slot->bits >> TABLE_ADDRESS_BITS);
 }
 
-void table_insert(struct table *t, struct node *n, uint32_t hash)
+void table_insert(struct table *t, struct table_node *n, uint32_t hash)
 {
     if (++t->count > TABLE_LOAD * table_bucket_count(t))
         split_one(t);

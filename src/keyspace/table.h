@@ -1,5 +1,5 @@
 /* table.h -- a hash table that never pauses and takes little: linear hashing (Litwin 1980), with
- * seven items to a bucket of one cache line. Items never move, and begin with a struct node; they
+ * seven items to a bucket of one cache line. Items never move, and begin with a table_node; they
  * carry their key, of whose hash the table keeps 8 bits, and 16 more for splits.
  *
  *     bucket_count = 2^k + split:   buckets before split and from 2^k on are hashed by k + 1 bits,
@@ -26,7 +26,7 @@
 #define TABLE_LOAD 5 /* items to a bucket, on average */
 #define TABLE_NOTE_MAX 127u
 
-struct node {
+struct table_node {
     uint32_t key_size;
 };
 
@@ -37,10 +37,10 @@ struct table_slot {
 };
 #define TABLE_ADDRESS_BITS 48 /* of what programs get; the kernel gives more only who asks for it */
 
-static inline struct node *table_node(const struct table_slot *slot) /* NULL for NULL */
+static inline struct table_node *table_node(const struct table_slot *slot) /* NULL for NULL */
 {
     const uint64_t address = ((uint64_t)1 << TABLE_ADDRESS_BITS) - 1;
-    return slot == NULL ? NULL : (struct node *)(uintptr_t)(slot->bits & address);
+    return slot == NULL ? NULL : (struct table_node *)(uintptr_t)(slot->bits & address);
 }
 
 struct table_bucket {
@@ -69,7 +69,7 @@ static inline size_t table_bucket_count(const struct table *t)
     return t->mask + 1 + t->split;
 }
 
-static inline struct bytes table_key(const struct table *t, const struct node *n)
+static inline struct bytes table_key(const struct table *t, const struct table_node *n)
 {
     return bytes_of((const uint8_t *)n + t->key_offset, n->key_size);
 }
@@ -78,7 +78,7 @@ static inline struct bytes table_key(const struct table *t, const struct node *n
  * removal. */
 struct table_slot *table_find(const struct table *t, struct bytes key, uint32_t hash);
 /* Another item with the same key takes its place. */
-void table_replace(struct table_slot *slot, struct node *n);
+void table_replace(struct table_slot *slot, struct table_node *n);
 
 /* The bucket of a hash, and its number, 0 at first. What a bucket has, both have after a split;
  * one into which another goes has the sum, or TABLE_NOTE_MAX. */
@@ -91,16 +91,16 @@ void table_set_note(struct table *t, size_t bucket, unsigned note);
 void table_ask(const struct table *t, uint32_t hash);
 void table_ask_item(const struct table *t, uint32_t hash);
 /* Key and value lie in the next lines: they come together with the first, not after it. */
-static inline void node_ask(const struct node *n)
+static inline void node_ask(const struct table_node *n)
 {
     __builtin_prefetch(n);
     __builtin_prefetch((const uint8_t *)n + 64);
 }
 /* The item that most likely has this hash, for hints alone; NULL: none that is found at once. */
-struct node *table_guess(const struct table *t, uint32_t hash);
+struct table_node *table_guess(const struct table *t, uint32_t hash);
 
 /* Adds an item; its key must not be there. hash: table_hash() of it. */
-void table_insert(struct table *t, struct node *n, uint32_t hash);
+void table_insert(struct table *t, struct table_node *n, uint32_t hash);
 
 /* Takes out the item in slot; the last one of its bucket takes its place. */
 void table_remove(struct table *t, uint32_t hash, const struct table_slot *slot);
@@ -112,7 +112,7 @@ void table_merge_one(struct table *t);
 /* Walking all buckets: how many items there are in one, and each of them. A walk down from the
  * last place may remove (table_remove_at) what it comes to. */
 size_t table_bucket_size(const struct table *t, size_t bucket);
-struct node *table_at(const struct table *t, size_t bucket, size_t place);
+struct table_node *table_at(const struct table *t, size_t bucket, size_t place);
 void table_remove_at(struct table *t, size_t bucket, size_t place);
 
 #endif

@@ -129,7 +129,7 @@ void exec_command(struct machine *m, struct exec *x, const struct request *r)
 static void run_command(struct run *run, struct exec *x)
 {
     struct request command = *run->request;
-    struct block block = {0};
+    struct wish block = {0};
     if (command.flags & REQUEST_CLIENT)
         command.arg_count--;
     x->block = &block;

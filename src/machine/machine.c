@@ -324,7 +324,7 @@ void machine_apply(struct machine *m, const struct machine_entry *entry)
 /* --- reads ------------------------------------------------------------------------------------ */
 
 static void read_request(struct machine *m, const struct read_run *run, struct exec *x,
-                         struct block *block)
+                         struct wish *block)
 {
     exec_begin(m, x, run->request);
     x->chance = &m->local_chance;
@@ -345,7 +345,7 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
     const uint64_t now_ms = run->judge_by_log ? clock_ms : MAX(run->now_ms, clock_ms);
     const size_t out_size = run->reply->out == NULL ? 0 : run->reply->out->size;
     struct exec x;
-    struct block block = {0};
+    struct wish block = {0};
     m->wants = READ_DONE;
     m->may_move = run->request->kind == REQ_COMMAND && !(run->request->flags & REQUEST_READ);
     m->may_store = run->may_store;

@@ -136,7 +136,7 @@ static struct request let_in(const struct request *r)
     return request;
 }
 
-bool waiters_add(struct run *run, struct exec *x, const struct block *block)
+bool waiters_add(struct run *run, struct exec *x, const struct wish *block)
 {
     struct machine *m = run->machine;
     const struct request *r = run->request;
@@ -172,7 +172,7 @@ bool waiters_add(struct run *run, struct exec *x, const struct block *block)
 }
 
 struct waiter *waiters_add_reader(struct machine *m, const struct read_run *run,
-                                          const struct block *block)
+                                          const struct wish *block)
 {
     struct waiter_row row = {.type = block->type, .first = block->first, .count = block->count,
                              .request = let_in(run->request)};
@@ -257,7 +257,7 @@ static bool serve_one(struct run *run, struct waiter *w, struct waited *key)
     x.chance = run->chance;
     const bool wanted = begin_reply(m, w, &x);
     const struct bytes name = waited_name(key);
-    struct block block = {.ready = &name};
+    struct wish block = {.ready = &name};
     x.block = &block;
     x.command = command_find(row.request.args, row.request.arg_count, NULL);
     if (x.command == NULL)
@@ -344,7 +344,7 @@ static void serve_reader(struct machine *m, struct waiter *w, const struct waite
     if (!o->host->waiter_begin(o->context, w->record, &x.reply, &x.client))
         return; /* it is about to be dropped */
     const struct bytes name = waited_name(key);
-    struct block block = {.ready = &name};
+    struct wish block = {.ready = &name};
     x.block = &block;
     x.command = command_find(request.args, request.arg_count, NULL);
     if (exec_is_allowed(&x))

@@ -41,7 +41,7 @@ struct waiter_link {
 };
 
 struct waiter {
-    struct node by_name; /* key: name_bytes */
+    struct table_node by_name; /* key: name_bytes */
     uint8_t name_bytes[8];
     struct queue_node node; /* all, by name */
     uint64_t name, origin, boot, client;
@@ -57,7 +57,7 @@ struct waiter {
 };
 
 struct waited {
-    struct node by_key; /* key: db:1 name */
+    struct table_node by_key; /* key: db:1 name */
     struct queue_node ready_node;
     struct queue links, readers; /* struct waiter_link */
     uint32_t gone_count; /* of waiters that want to know when it goes */

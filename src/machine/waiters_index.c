@@ -74,7 +74,7 @@ static struct waited *need_key(struct waiters *w, struct bytes key)
     return k;
 }
 
-static void take_out(struct table *t, const struct node *node)
+static void take_out(struct table *t, const struct table_node *node)
 {
     const struct bytes key = table_key(t, node);
     const uint32_t hash = table_hash(key);

@@ -221,7 +221,7 @@ static bool reply_begin(void *context, uint64_t batch, uint32_t ordinal, struct 
     if (b == NULL)
         return false;
     CHECK(b->number == batch);
-    struct pending *record = batch_record(b, ordinal - 1);
+    struct record *record = batch_record(b, ordinal - 1);
     if (record->slot == NULL)
         return false;
     s->o.host->reply_begin(s->o.context, record->slot, reply, client);
@@ -233,12 +233,12 @@ static void reply_end(void *context, uint64_t batch, uint32_t ordinal, const str
 {
     struct shard *s = context;
     CHECK(s->applying->number == batch);
-    struct pending *record = batch_record(s->applying, ordinal - 1);
+    struct record *record = batch_record(s->applying, ordinal - 1);
     struct reply_slot *slot = record->slot;
     if (slot == NULL) /* forgotten while it ran */
         return;
     record->slot = NULL;
-    slot->pending = NULL;
+    slot->record = NULL;
     s->o.host->reply_end(s->o.context, slot, reply, command);
 }
 

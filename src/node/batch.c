@@ -104,42 +104,42 @@ static void add_chunk(struct batch_pool *pool, struct batch *b)
     b->chunks[b->chunk_count++] = chunk;
 }
 
-struct pending *batch_record(const struct batch *b, uint32_t n)
+struct record *batch_record(const struct batch *b, uint32_t n)
 {
     CHECK(n < b->count);
     return &b->chunks[n / RECORDS_PER_CHUNK]->records[n % RECORDS_PER_CHUNK];
 }
 
-struct pending *batch_add_record(struct batch_pool *pool, struct batch *b)
+struct record *batch_add_record(struct batch_pool *pool, struct batch *b)
 {
     if (b->count == b->chunk_count * RECORDS_PER_CHUNK)
         add_chunk(pool, b);
     b->count++;
     pool->requests++;
-    struct pending *record = batch_record(b, b->count - 1);
-    *record = (struct pending){0};
+    struct record *record = batch_record(b, b->count - 1);
+    *record = (struct record){0};
     return record;
 }
 
 void batch_add(struct batch_pool *pool, struct batch *b, const struct request *r,
-               const struct pending *record)
+               const struct record *record)
 {
     const size_t before = b->requests.size;
     request_encode(&b->requests, r);
     const size_t size = b->requests.size - before;
     b->size += size;
     pool->bytes += size;
-    struct pending *own = batch_add_record(pool, b);
+    struct record *own = batch_add_record(pool, b);
     *own = *record;
     if (own->slot != NULL)
-        own->slot->pending = own;
+        own->slot->record = own;
 }
 
-void pending_move(struct pending *to, struct pending *from)
+void record_move(struct record *to, struct record *from)
 {
     *to = *from;
     if (to->slot != NULL)
-        to->slot->pending = to;
+        to->slot->record = to;
     from->slot = NULL;
 }
 
@@ -150,12 +150,12 @@ void batch_take_front(struct batch_pool *pool, struct batch *b, uint32_t count, 
     struct reader reader;
     reader_init(&reader, buf_bytes(&b->requests));
     for (uint32_t i = 0; i < count; i++) {
-        pending_move(batch_add_record(pool, to), batch_record(b, i));
+        record_move(batch_add_record(pool, to), batch_record(b, i));
         const bool whole = request_pass(&reader);
         CHECK(whole);
     }
     for (uint32_t i = count; i < b->count; i++)
-        pending_move(batch_record(b, i - count), batch_record(b, i));
+        record_move(batch_record(b, i - count), batch_record(b, i));
     const size_t dropped = b->requests.size - reader_left(&reader);
     const size_t counted = MIN(dropped, b->size); /* of a large one, parts have left before */
     buf_consume(&b->requests, dropped);
@@ -171,7 +171,7 @@ void batch_append(struct batch_pool *pool, struct batch *to, struct batch *from)
 {
     buf_append_bytes(&to->requests, buf_bytes(&from->requests));
     for (uint32_t i = 0; i < from->count; i++)
-        pending_move(batch_add_record(pool, to), batch_record(from, i));
+        record_move(batch_add_record(pool, to), batch_record(from, i));
     to->size += from->size;
     from->size = 0;
     batch_free(pool, from);

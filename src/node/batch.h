@@ -17,7 +17,7 @@ struct block;
 struct reply_slot;
 
 /* One request's reply to come. slot NULL: nobody waits (any more). */
-struct pending {
+struct record {
     struct reply_slot *slot;
     uint64_t since_us;
     uint64_t wait_until_us; /* waited before, and was told until when (NEVER: for ever); 0 = no */
@@ -28,7 +28,7 @@ struct pending {
 
 struct pending_chunk {
     struct pending_chunk *next; /* in the pool */
-    struct pending records[RECORDS_PER_CHUNK];
+    struct record records[RECORDS_PER_CHUNK];
 };
 
 struct batch {
@@ -95,14 +95,14 @@ void batch_free(struct batch_pool *pool, struct batch *b);
 
 /* A request with who waits for it; copied. */
 void batch_add(struct batch_pool *pool, struct batch *b, const struct request *r,
-               const struct pending *record);
-struct pending *batch_record(const struct batch *b, uint32_t n); /* from 0 */
+               const struct record *record);
+struct record *batch_record(const struct batch *b, uint32_t n); /* from 0 */
 
 /* A record alone, without bytes; returned to be filled. For parts and for what is only answered. */
-struct pending *batch_add_record(struct batch_pool *pool, struct batch *b);
+struct record *batch_add_record(struct batch_pool *pool, struct batch *b);
 
 /* from's record becomes the one at to: the slot points there now. */
-void pending_move(struct pending *to, struct pending *from);
+void record_move(struct record *to, struct record *from);
 
 /* The first count requests leave b; their records go to the end of to. */
 void batch_take_front(struct batch_pool *pool, struct batch *b, uint32_t count, struct batch *to);

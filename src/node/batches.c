@@ -24,7 +24,7 @@ enum taken { TAKEN, COPY, REFUSED, REFUSED_BUSY };
 
 /* Of a node that is gone: should it come back within this term, with batches from before, apply
  * passes over what it knows. */
-static struct origin *place_of_gone(struct consensus *c)
+static struct proposer *place_of_gone(struct consensus *c)
 {
     for (uint32_t i = 0; i < c->origin_count; i++)
         if (c->origins[i].node != c->identity.node_id && peer_find(c, c->origins[i].node) == NULL)
@@ -33,7 +33,7 @@ static struct origin *place_of_gone(struct consensus *c)
 }
 
 /* NULL: more origins than nodes that we know. */
-static struct origin *origin_of(struct consensus *c, raft_node node)
+static struct proposer *origin_of(struct consensus *c, raft_node node)
 {
     if (c->origins_term != c->term) {
         c->origin_count = 0;
@@ -42,10 +42,10 @@ static struct origin *origin_of(struct consensus *c, raft_node node)
     for (uint32_t i = 0; i < c->origin_count; i++)
         if (c->origins[i].node == node)
             return &c->origins[i];
-    struct origin *o = c->origin_count < ORIGINS_MAX ? &c->origins[c->origin_count++]
+    struct proposer *o = c->origin_count < ORIGINS_MAX ? &c->origins[c->origin_count++]
                                                      : place_of_gone(c);
     if (o != NULL)
-        *o = (struct origin){.node = node};
+        *o = (struct proposer){.node = node};
     return o;
 }
 
@@ -97,11 +97,11 @@ static enum taken take(struct consensus *c, raft_node node, const struct wire_pr
         return REFUSED;
     if (c->space.level == SPACE_NONE)
         return REFUSED_BUSY;
-    struct origin *o = origin_of(c, node);
+    struct proposer *o = origin_of(c, node);
     if (o == NULL)
         return REFUSED_BUSY;
     if (p->boot > o->boot)
-        *o = (struct origin){.node = node, .boot = p->boot};
+        *o = (struct proposer){.node = node, .boot = p->boot};
     *last = o->last;
     if (p->boot < o->boot)
         return REFUSED;
@@ -146,7 +146,7 @@ void batches_receive(struct consensus *c, raft_node from, const struct wire_prop
 
 /* --- the origin's side ------------------------------------------------------------------------ */
 
-static void batch_free(struct own_batch *b)
+static void own_batch_free(struct own_batch *b)
 {
     queue_remove(&b->node);
     block_unref(b->block);
@@ -157,7 +157,7 @@ void batches_close(struct consensus *c)
 {
     struct queue_node *first;
     while ((first = queue_first(&c->batches)) != NULL)
-        batch_free(container_of(first, struct own_batch, node));
+        own_batch_free(container_of(first, struct own_batch, node));
 }
 
 void batches_mail(struct consensus *c, const struct consensus_mail *mail)
@@ -192,7 +192,7 @@ void batches_settled(struct consensus *c, uint64_t number)
         struct own_batch *b = container_of(first, struct own_batch, node);
         if (b->number > number)
             return;
-        batch_free(b);
+        own_batch_free(b);
         c->batches_moved_us = c->now_us;
     }
 }

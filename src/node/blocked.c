@@ -28,7 +28,7 @@
 struct blocked {
     struct queue_node node;
     struct heap_node due;  /* the end of the time; once it ends: to propose that again */
-    struct pending record; /* slot NULL: its client is gone, or was told that nobody knows */
+    struct record record; /* slot NULL: its client is gone, or was told that nobody knows */
     uint64_t waiter;
     struct waiter *reader; /* a read that waits on this node alone; NULL: in the state */
     bool ends;
@@ -81,12 +81,12 @@ static uint64_t until_us(const struct shard *s, uint64_t timeout_ms)
     return s->now_us + timeout_ms * 1000;
 }
 
-void blocked_reader(struct shard *s, struct pending *record, const struct read_run *run)
+void blocked_reader(struct shard *s, struct record *record, const struct read_run *run)
 {
     struct blocked *b = blocked_new(s, 0);
     b->reader = run->reader;
     machine_reader_record(run->reader, b);
-    pending_move(&b->record, record);
+    record_move(&b->record, record);
     b->record.is_blocked = true;
     set_due(s, b, until_us(s, run->timeout_ms));
     s->o.host->waits(s->o.context, b->record.slot);
@@ -99,7 +99,7 @@ static void *host_waits(void *context, uint64_t batch, uint32_t ordinal, uint64_
     struct blocked *b = blocked_new(s, waiter);
     if (s->applying != NULL) {
         CHECK(s->applying->number == batch);
-        pending_move(&b->record, batch_record(s->applying, ordinal - 1));
+        record_move(&b->record, batch_record(s->applying, ordinal - 1));
         b->record.is_blocked = true;
     }
     if (b->record.wait_until_us == 0)
@@ -135,7 +135,7 @@ static void host_waiter_end(void *context, void *record, const struct reply *rep
     blocked_free(s, b);
     if (slot == NULL)
         return;
-    slot->pending = NULL;
+    slot->record = NULL;
     s->o.host->reply_end(s->o.context, slot, reply, command);
 }
 
@@ -194,7 +194,7 @@ static void end_read(struct shard *s, struct blocked *b)
     b->record.slot = NULL;
     if (slot != NULL) {
         struct exec x = {.reply = {.protocol = 2}};
-        slot->pending = NULL;
+        slot->record = NULL;
         s->o.host->reply_begin(s->o.context, slot, &x.reply, &x.client);
         if (b->with_error)
             reply_error(&x, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
@@ -207,7 +207,7 @@ static void end_read(struct shard *s, struct blocked *b)
 
 bool shard_unblock_read(struct shard *s, struct reply_slot *slot, bool with_error)
 {
-    struct pending *record = slot->pending;
+    struct record *record = slot->record;
     if (record == NULL || !record->is_blocked)
         return false;
     struct blocked *b = container_of(record, struct blocked, record);
@@ -234,7 +234,7 @@ static void end(struct shard *s, struct blocked *b)
     set_due(s, b, s->now_us + s->o.quorum_wait_ms * 1000);
 }
 
-void blocked_forgotten(struct shard *s, struct pending *record)
+void blocked_forgotten(struct shard *s, struct record *record)
 {
     struct blocked *b = container_of(record, struct blocked, record);
     if (!b->ends)

@@ -54,7 +54,7 @@ void cold_end(struct shard *s, struct batch *b)
     batch_free(&s->pool, b);
 }
 
-bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struct pending *record,
+bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struct record *record,
                 bool lacks_rows)
 {
     if (b->is_cold) {

@@ -78,7 +78,7 @@ struct consensus {
     uint64_t batches_term, batches_last;
     uint64_t batches_moved_us; /* when one was settled or sent again */
     bool batches_wait; /* the leader was busy: not before the next tick */
-    struct origin origins[ORIGINS_MAX];
+    struct proposer origins[ORIGINS_MAX];
     uint32_t origin_count;
     raft_term origins_term;
     struct leader_clock clock;

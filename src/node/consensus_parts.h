@@ -125,7 +125,7 @@ struct own_batch {
     struct block *block;
 };
 
-struct origin {
+struct proposer {
     raft_node node;
     uint64_t boot, last;
 };

@@ -15,7 +15,7 @@
 #include "machine/entry.h"
 
 #define UNAPPLIED_BYTES_MAX ((size_t)64 << 20)
-#define LAG_ENTRIES 1024 /* read at once for a lagging shard */
+#define REREAD_ENTRIES 1024 /* read at once for a lagging shard */
 #define LAG_BYTES ((size_t)4 << 20)
 #define QUIET_ENTRIES 16 /* that a shard which nobody waits for is given at once, */
 #define QUIET_ENTRY_BYTES ((uint32_t)64 << 10) /* unless one is as large as this */
@@ -121,7 +121,7 @@ static void mail_committed(struct consensus *c)
         if (found == NULL) {
             /* What the cache holds may not be on disk yet, and something older in its place. */
             const raft_index on_disk = MIN(c->commit_index, c->cache.first - 1);
-            const raft_index to = MIN(on_disk, next + LAG_ENTRIES - 1);
+            const raft_index to = MIN(on_disk, next + REREAD_ENTRIES - 1);
             c->lagging = fetch_start(c, 0, &(struct log_range){next, to, LAG_BYTES});
             continue;
         }

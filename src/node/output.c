@@ -148,7 +148,7 @@ static void write_entries(struct consensus *c, struct pending_write *w,
 }
 
 /* In place for a single voter alone: elsewhere a slow disk would delay heartbeats. */
-static bool submit(struct consensus *c, struct pending_write *w)
+static bool hand_to_writer(struct consensus *c, struct pending_write *w)
 {
     w->job.id = ++c->next_job;
     w->job.write = &w->write;
@@ -177,7 +177,7 @@ void output_write(struct consensus *c, enum write_kind kind, const struct log_wr
         w->blocks[w->count++] = block_new(write->lives);
         w->write.lives = block_bytes(w->blocks[0]);
     }
-    const bool done = submit(c, w);
+    const bool done = hand_to_writer(c, w);
     CHECK(!done);
 }
 
@@ -194,7 +194,7 @@ static bool submit_write(struct consensus *c, const struct raft_write *out)
     if (out->append_last > 0)
         write_entries(c, w, out);
     w->raft_id = out->id;
-    return submit(c, w);
+    return hand_to_writer(c, w);
 }
 
 /* --- messages --------------------------------------------------------------------------------- */

@@ -125,7 +125,7 @@ struct batch *propose_add(struct shard *s, const struct request *r, struct reply
     struct batch *b = size > ENTRY_BATCH_MAX  ? large_batch(s)
                       : request_sets_clock(r) ? lone_batch(s)
                                               : open_batch(s, size);
-    const struct pending record = {
+    const struct record record = {
         .slot = slot, .since_us = s->o.clock.boot_us(s->o.clock.context)};
     batch_add(&s->pool, b, r, &record);
     return b;
@@ -139,12 +139,12 @@ bool shard_write(struct shard *s, const struct request *request, struct reply_sl
     return true;
 }
 
-void propose_again(struct shard *s, const struct request *r, struct pending *record)
+void propose_again(struct shard *s, const struct request *r, struct record *record)
 {
     struct batch *b = propose_add(s, r, NULL);
     const uint64_t since_us = s->now_us;
-    struct pending *own = batch_record(b, b->count - 1);
-    pending_move(own, record);
+    struct record *own = batch_record(b, b->count - 1);
+    record_move(own, record);
     own->since_us = since_us;
     own->is_blocked = false;
 }
@@ -246,7 +246,7 @@ static bool seal_part(struct shard *s, struct batch *large)
     request_encode(&s->scratch, &part);
 
     struct batch *b = batch_new(&s->pool);
-    struct pending *record = batch_add_record(&s->pool, b);
+    struct record *record = batch_add_record(&s->pool, b);
     record->since_us = batch_record(large, 0)->since_us;
     b->is_part = true;
     if (!seal(s, b, buf_bytes(&s->scratch))) {
@@ -258,7 +258,7 @@ static bool seal_part(struct shard *s, struct batch *large)
     large->size -= piece.size; /* what is in flight goes over to the part */
     b->size = piece.size;
     if (last) {
-        pending_move(record, batch_record(large, 0));
+        record_move(record, batch_record(large, 0));
         b->due = large->due;
         large->due = NULL;
         b->evicting_bytes = large->evicting_bytes;
@@ -453,7 +453,7 @@ void propose_seal_anew(struct shard *s)
 
 /* Who stands in a queue that moves is not told that there is no majority, however slow the disks:
  * the time of all begins anew with each batch that is settled. */
-static uint64_t deadline(const struct shard *s, const struct pending *record)
+static uint64_t deadline(const struct shard *s, const struct record *record)
 {
     return MAX(shard_deadline(s, record), s->settled_us + s->o.quorum_wait_ms * 1000);
 }

@@ -46,7 +46,7 @@ bool shard_read(struct shard *s, const struct request *request, struct reply_slo
     struct batch **open = stale ? &s->read_stale : &s->read_open;
     if (*open == NULL)
         *open = batch_new(&s->pool);
-    const struct pending record = {
+    const struct record record = {
         .slot = slot, .since_us = s->o.clock.boot_us(s->o.clock.context)};
     batch_add(&s->pool, *open, request, &record);
     return true;
@@ -190,7 +190,7 @@ static void waits_no_more(struct shard *s, uint32_t count)
 
 /* The read goes into later, its record too. */
 static void defer(struct shard *s, struct batch **later, const struct request *r,
-                  struct pending *record)
+                  struct record *record)
 {
     if (*later == NULL)
         *later = batch_new(&s->pool);
@@ -291,17 +291,17 @@ static bool spend(struct shard *s, struct budget *budget)
 
 /* From now on the request is one of the log's. It was admitted once, so room is not asked for
  * again. */
-static void add_to_log(struct shard *s, struct request r, struct pending *record)
+static void add_to_log(struct shard *s, struct request r, struct record *record)
 {
     struct reply_slot *slot = record->slot;
     record->slot = NULL;
-    slot->pending = NULL;
+    slot->record = NULL;
     machine_script_shorten(s->machine, &r, &s->arena);
     propose_add(s, &r, slot);
 }
 
 /* A script came to a write, or has to bring its source along. */
-static void move_to_log(struct shard *s, struct request r, struct pending *record)
+static void move_to_log(struct shard *s, struct request r, struct record *record)
 {
     const char *refusal = s->o.host->read_moves(s->o.context, record->slot);
     if (refusal != NULL) {
@@ -322,7 +322,7 @@ static void store_source(struct shard *s, const struct request *r)
 }
 
 /* false: it has to wait for an entry (wait_for_expiry(), store_source()); nothing was replied. */
-static bool run_read(struct shard *s, const struct request *r, struct pending *record,
+static bool run_read(struct shard *s, const struct request *r, struct record *record,
                      uint64_t clock_ms, enum run_mode mode)
 {
     const struct shard_host *host = s->o.host;
@@ -359,7 +359,7 @@ static bool run_read(struct shard *s, const struct request *r, struct pending *r
         return true;
     }
     record->slot = NULL;
-    slot->pending = NULL;
+    slot->record = NULL;
     host->reply_end(s->o.context, slot, &reply, run.command);
     return true;
 }
@@ -377,7 +377,7 @@ static bool run_batch(struct shard *s, struct batch *b, enum run_mode mode, stru
         reader_init(&reader, left);
         const bool whole = request_decode(&reader, &s->arena, &r);
         CHECK(whole);
-        struct pending *record = batch_record(b, b->done);
+        struct record *record = batch_record(b, b->done);
         const bool is_cold = mode != RUN_AGAIN && record->slot != NULL &&
                              cold_keeps(s, b, &r, record, b->missing & 1);
         if (is_cold && b->is_cold) {
@@ -459,7 +459,7 @@ static uint32_t waiting_from(const struct batch *b)
 }
 
 /* What waits for an index that comes with a snapshot would wait for all of it. */
-static uint64_t read_deadline(const struct shard *s, const struct pending *record)
+static uint64_t read_deadline(const struct shard *s, const struct record *record)
 {
     return s->service == SERVICE_LOADING ? 0 : shard_deadline(s, record);
 }
@@ -473,7 +473,7 @@ static void refuse_late(struct shard *s, struct batch *b)
                  " ms, not executed",
                  s->o.quorum_wait_ms);
     for (b->late = waiting_from(b); b->late < b->count; b->late++) {
-        struct pending *record = batch_record(b, b->late);
+        struct record *record = batch_record(b, b->late);
         if (read_deadline(s, record) > s->now_us)
             return;
         shard_refuse(s, record, error);

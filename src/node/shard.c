@@ -131,18 +131,18 @@ bool shard_mail(struct shard *s, const struct consensus_mail *mail)
     return mailbox_send(s->o.outbox, mail);
 }
 
-uint64_t shard_deadline(const struct shard *s, const struct pending *record)
+uint64_t shard_deadline(const struct shard *s, const struct record *record)
 {
     return record->since_us + s->o.quorum_wait_ms * 1000;
 }
 
-void shard_refuse(struct shard *s, struct pending *record, const char *error)
+void shard_refuse(struct shard *s, struct record *record, const char *error)
 {
     struct reply_slot *slot = record->slot;
     if (slot == NULL)
         return;
     record->slot = NULL;
-    slot->pending = NULL;
+    slot->record = NULL;
     struct exec x = {.reply = {.protocol = 2}};
     s->o.host->reply_begin(s->o.context, slot, &x.reply, &x.client);
     reply_error(&x, error);
@@ -151,12 +151,12 @@ void shard_refuse(struct shard *s, struct pending *record, const char *error)
 
 void shard_forget(struct shard *s, struct reply_slot *slot)
 {
-    struct pending *record = slot->pending;
+    struct record *record = slot->record;
     if (record == NULL)
         return;
     CHECK(record->slot == slot);
     record->slot = NULL;
-    slot->pending = NULL;
+    slot->record = NULL;
     if (record->is_blocked)
         blocked_forgotten(s, record);
 }

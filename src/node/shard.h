@@ -24,7 +24,7 @@ struct lease;
 /* The place of one reply, embedded in what the server keeps per request in flight. Zeroed by the
  * server; the shard uses it from shard_write/_read until reply_end or shard_forget. */
 struct reply_slot {
-    void *pending;     /* the shard's record of it; NULL when not in flight */
+    void *record;      /* the shard's; NULL when not in flight */
     const void *owner; /* the connection, only compared: its reads are answered in their order also
                           when one has to wait for an expiry (§3.10). NULL: nobody's, no order */
 };

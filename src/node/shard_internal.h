@@ -161,9 +161,9 @@ struct shard {
 
 bool shard_mail(struct shard *s, const struct consensus_mail *mail);
 /* The record is answered by an error, and nobody waits any more. */
-void shard_refuse(struct shard *s, struct pending *record, const char *error);
+void shard_refuse(struct shard *s, struct record *record, const char *error);
 /* When a record has waited for as long as anybody may. */
-uint64_t shard_deadline(const struct shard *s, const struct pending *record);
+uint64_t shard_deadline(const struct shard *s, const struct record *record);
 
 /* --- propose.c -------------------------------------------------------------------------------- */
 
@@ -171,7 +171,7 @@ uint64_t shard_deadline(const struct shard *s, const struct pending *record);
  * is the node's own. */
 struct batch *propose_add(struct shard *s, const struct request *r, struct reply_slot *slot);
 /* A client's request anew, which has been in the log before: record is taken over. */
-void propose_again(struct shard *s, const struct request *r, struct pending *record);
+void propose_again(struct shard *s, const struct request *r, struct record *record);
 void propose_timeouts(struct shard *s); /* and since when nothing gets on */
 void propose_seal_anew(struct shard *s); /* a newer term was applied: §3.1 step 11 */
 void propose_close(struct shard *s);
@@ -218,7 +218,7 @@ void fetch_free_all(struct shard *s);
 
 /* The read r of b can't run yet: it lacks rows, or one before it in its connection does. It stays
  * at the head of b if that is cold itself, else it has gone into a cold batch. */
-bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struct pending *record,
+bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struct record *record,
                 bool lacks_rows);
 void cold_fetched(struct shard *s, struct batch *b); /* all rows that it waited for */
 struct batch *cold_next(struct shard *s);            /* to be run; NULL: none */
@@ -241,9 +241,9 @@ void eviction_ended(struct shard *s, uint64_t bytes);
 
 void blocked_host(struct machine_host *host); /* its part of it */
 /* The read of record waits, on this node alone. */
-void blocked_reader(struct shard *s, struct pending *record, const struct read_run *run);
+void blocked_reader(struct shard *s, struct record *record, const struct read_run *run);
 void blocked_turn(struct shard *s);
-void blocked_forgotten(struct shard *s, struct pending *record);
+void blocked_forgotten(struct shard *s, struct record *record);
 void blocked_installed(struct shard *s);
 void blocked_silent(struct shard *s, uint64_t node); /* consensus does not hear it */
 uint64_t blocked_due_us(const struct shard *s);

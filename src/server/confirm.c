@@ -70,7 +70,7 @@ void confirm_forget(struct server *s, struct confirm *c)
         return;
     c->read = NULL;
     queue_remove(&c->node);
-    if (!queue_is_empty(&read->waiting) || read->shard.pending == NULL)
+    if (!queue_is_empty(&read->waiting) || read->shard.record == NULL)
         return;
     shard_forget(s->shard, &read->shard);
     read_free(read);
@@ -110,7 +110,7 @@ struct confirm_read *confirm_of(struct reply_slot *slot)
 void confirm_done(struct server *s, struct confirm_read *read, bool is_sure)
 {
     struct queue_node *node;
-    read->shard.pending = NULL;
+    read->shard.record = NULL;
     read->batch = 0; /* nobody joins it any more */
     s->confirm_failed = !is_sure;
     while ((node = queue_pop_front(&read->waiting)) != NULL) {

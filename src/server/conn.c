@@ -67,7 +67,7 @@ struct slot *slot_push(struct conn *c, struct command_info *info)
 static void slot_release(struct slot *slot)
 {
     struct server *s = slot->conn->server;
-    CHECK(slot->shard.pending == NULL);
+    CHECK(slot->shard.record == NULL);
     CHECK(slot->pending == NULL);
     slot->conn = NULL;
     if (slot->reply.capacity > SLOT_MEMORY_KEPT)
@@ -268,9 +268,9 @@ static void forget_slots(struct conn *c)
         s->hold_count = 0;
     while (c->first != NULL) {
         struct slot *slot = c->first;
-        if (slot->shard.pending != NULL)
+        if (slot->shard.record != NULL)
             shard_forget(s->shard, &slot->shard);
-        slot->shard.pending = NULL;
+        slot->shard.record = NULL;
         if (slot->pending != NULL)
             pending_cancel(slot->pending);
         slot_unlink(slot);

@@ -176,7 +176,7 @@ static enum dispatch no_room(struct incoming *in)
     return DISPATCH_LATER;
 }
 
-static enum dispatch submit(struct incoming *in, const struct request *request,
+static enum dispatch route_request(struct incoming *in, const struct request *request,
                             bool (*route)(struct slot *slot, const struct request *request))
 {
     struct slot *slot = push(in);
@@ -192,7 +192,7 @@ static enum dispatch dispatch_read(struct incoming *in, struct request *request)
     struct server *s = c->server;
     if (c->writes_in_flight > 0) /* it must see them: it rides behind them, and behind reads that
                                     follow a script there (§3.4 step 2) */
-        return c->reads_in_flight > 0 ? DISPATCH_LATER : submit(in, request, route_write);
+        return c->reads_in_flight > 0 ? DISPATCH_LATER : route_request(in, request, route_write);
     if (!shard_has_room(s->shard))
         return no_room(in);
     CHECK(s->hold_count < HOLDS_MAX);
@@ -209,7 +209,7 @@ static enum dispatch dispatch_write(struct incoming *in, const struct request *r
         return DISPATCH_LATER;
     if (!release_holds(c, true, in->rewind))
         return DISPATCH_REWIND;
-    return submit(in, request, route_write);
+    return route_request(in, request, route_write);
 }
 
 /* --- order ------------------------------------------------------------------------------------ */
@@ -388,7 +388,7 @@ static enum dispatch dispatch_exec(struct incoming *in)
     if (has_missed_change(in->conn)) /* all earlier replies of the connection are made: a barrier */
         return exec_nothing(in, true);
     if (session->only_reads && session->watch_count == 0 && in->conn->writes_in_flight == 0)
-        outcome = submit(in, &request, route_read);
+        outcome = route_request(in, &request, route_read);
     else
         outcome = dispatch_write(in, &request);
     if (is_barrier)
@@ -673,7 +673,7 @@ static enum dispatch dispatch_script(struct incoming *in)
     }
     if (!release_holds(c, false, in->rewind))
         return DISPATCH_REWIND;
-    return submit(in, &request, route_read);
+    return route_request(in, &request, route_read);
 }
 
 const char *dispatch_moves(struct slot *slot)

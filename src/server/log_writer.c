@@ -133,7 +133,7 @@ static void *run(void *context)
     }
 }
 
-static enum submitted submit(void *context, const struct log_job *job, bool in_place)
+static enum submitted submit_job(void *context, const struct log_job *job, bool in_place)
 {
     struct log_writer *w = context;
     CHECK(job->id != 0);
@@ -180,7 +180,7 @@ void log_writer_stop(struct log_writer *w)
 
 struct log_writer_port log_writer_port(struct log_writer *w)
 {
-    return (struct log_writer_port){w, submit};
+    return (struct log_writer_port){w, submit_job};
 }
 
 void log_writer_stats(struct log_writer *w, struct log_writer_stats *stats)

@@ -58,7 +58,7 @@ static void complain(struct peers *p, const char *text)
     p->complaints = 0;
 }
 
-void peer_conn_free(struct conn *c)
+void peer_conn_free(struct peer_conn *c)
 {
     struct peers *p = c->peers;
     if (p->current == c)
@@ -83,7 +83,7 @@ void peer_conn_free(struct conn *c)
     free(c);
 }
 
-void peer_conn_end(struct conn *c, bool refused, const char *why)
+void peer_conn_end(struct peer_conn *c, bool refused, const char *why)
 {
     struct link *l = c->link;
     const bool was_up = c->state == CONN_UP;
@@ -95,12 +95,12 @@ void peer_conn_end(struct conn *c, bool refused, const char *why)
         complain(p, why);
 }
 
-static const char *broken_text(const struct conn *c)
+static const char *broken_text(const struct peer_conn *c)
 {
     return c->stream.tls != NULL ? peer_tls_broken_text() : strerror(errno);
 }
 
-static void conn_write(struct conn *c)
+static void conn_write(struct peer_conn *c)
 {
     while (c->out.size > 0) {
         const ssize_t written = stream_write(&c->stream, buf_data(&c->out), c->out.size);
@@ -118,7 +118,7 @@ static void conn_write(struct conn *c)
     }
 }
 
-void peer_conn_soon(struct conn *c)
+void peer_conn_soon(struct peer_conn *c)
 {
     if (c->is_dirty || c->waits_writable)
         return;
@@ -130,14 +130,14 @@ void peers_flush(struct peers *p)
 {
     struct queue_node *node;
     while ((node = queue_pop_front(&p->dirty)) != NULL) {
-        struct conn *c = container_of(node, struct conn, dirty);
+        struct peer_conn *c = container_of(node, struct peer_conn, dirty);
         c->is_dirty = false;
         conn_write(c);
     }
 }
 
 /* Parts of the handshake are written at once: no turn waits for them. May end c: then false. */
-static bool conn_say(struct conn *c, const char *name, struct bytes argument)
+static bool conn_say(struct peer_conn *c, const char *name, struct bytes argument)
 {
     buf_printf(&c->out, "*2\r\n$%zu\r\n%s\r\n$%zu\r\n", strlen(name), name, argument.size);
     buf_append_bytes(&c->out, argument);
@@ -151,7 +151,7 @@ static bool conn_say(struct conn *c, const char *name, struct bytes argument)
     return true;
 }
 
-static void conn_refuse(struct conn *c, const char *why)
+static void conn_refuse(struct peer_conn *c, const char *why)
 {
     char line[256];
     const int size = snprintf(line, sizeof(line), "-ERR %.200s\r\n", why);
@@ -196,7 +196,7 @@ static const char *objection(const struct peers *p, const struct hello *h)
 }
 
 /* An older build than the cluster has agreed upon: it could not take the log. */
-static bool is_too_old(const struct conn *c, char why[static 200])
+static bool is_too_old(const struct peer_conn *c, char why[static 200])
 {
     const struct peers *p = c->peers;
     const uint32_t level = p->consensus == NULL ? 0 : consensus_level(p->consensus);
@@ -208,7 +208,7 @@ static bool is_too_old(const struct conn *c, char why[static 200])
     return true;
 }
 
-static void take_hello(struct conn *c, const struct peer_reply *r)
+static void take_hello(struct peer_conn *c, const struct peer_reply *r)
 {
     char too_old[200];
     struct bytes encoded;
@@ -244,20 +244,20 @@ static void take_hello(struct conn *c, const struct peer_reply *r)
 
 /* A node that comes again has given its old connection up, whether we have noticed or not; unless
  * it looks for somebody else: an empty node may stand where one was that it replaces. */
-static void end_older(struct conn *c)
+static void end_older(struct peer_conn *c)
 {
     struct peers *p = c->peers;
     struct queue_node *next;
     for (struct queue_node *at = queue_first(&p->incoming); at != NULL; at = next) {
         next = queue_next(&p->incoming, at);
-        struct conn *other = container_of(at, struct conn, node);
+        struct peer_conn *other = container_of(at, struct peer_conn, node);
         if (other != c && other->state == CONN_UP && other->hello.from == c->hello.from &&
             other->hello.channel == c->hello.channel && other->hello.to == c->hello.to)
             peer_conn_end(other, false, "replaced");
     }
 }
 
-static void conn_is_up(struct conn *c)
+static void conn_is_up(struct peer_conn *c)
 {
     c->state = CONN_UP;
     c->peers->stats.connections++;
@@ -267,7 +267,7 @@ static void conn_is_up(struct conn *c)
 }
 
 /* announce, or if that names no host, the one that host_of() finds. */
-static void tell_address(struct conn *c, uint64_t node, const struct peer_address *announce,
+static void tell_address(struct peer_conn *c, uint64_t node, const struct peer_address *announce,
                          bool (*host_of)(int fd, char host[static 64]))
 {
     struct peers *p = c->peers;
@@ -282,7 +282,7 @@ static void tell_address(struct conn *c, uint64_t node, const struct peer_addres
     wake(p);
 }
 
-static void take_proof(struct conn *c, const struct peer_reply *r)
+static void take_proof(struct peer_conn *c, const struct peer_reply *r)
 {
     struct peers *p = c->peers;
     struct bytes given;
@@ -306,7 +306,7 @@ static void take_proof(struct conn *c, const struct peer_reply *r)
     tell_address(c, c->hello.from, &c->hello.announce, peer_socket_their_host);
 }
 
-static void take_frame(struct conn *c, struct peer_reply *r)
+static void take_frame(struct peer_conn *c, struct peer_reply *r)
 {
     struct peers *p = c->peers;
     if (r->type != REDIS_REPLY_STRING || r->text->size > WIRE_FRAME_MAX) {
@@ -323,7 +323,7 @@ static void take_frame(struct conn *c, struct peer_reply *r)
 
 /* --- the dialer's side ------------------------------------------------------------------------ */
 
-static void say_hello(struct conn *c)
+static void say_hello(struct peer_conn *c)
 {
     struct peers *p = c->peers;
     c->hello = (struct hello){
@@ -344,7 +344,7 @@ static void say_hello(struct conn *c)
     conn_say(c, "AVOW.HELLO", buf_bytes(&c->said));
 }
 
-static void connected(struct conn *c)
+static void connected(struct peer_conn *c)
 {
     const bool secures = c->peers->tls != TLS_REPLICATION_NO && !c->link->dials_plain;
     c->link->dials_plain = false; /* next time TLS may be there */
@@ -355,7 +355,7 @@ static void connected(struct conn *c)
 }
 
 /* Whether r is an error of the other side, which then ended c. */
-static bool was_refused(struct conn *c, const struct peer_reply *r)
+static bool was_refused(struct peer_conn *c, const struct peer_reply *r)
 {
     if (r->type != REDIS_REPLY_ERROR)
         return false;
@@ -372,7 +372,7 @@ static bool was_refused(struct conn *c, const struct peer_reply *r)
     return true;
 }
 
-static void take_challenge(struct conn *c, const struct peer_reply *r)
+static void take_challenge(struct peer_conn *c, const struct peer_reply *r)
 {
     struct bytes encoded;
     struct challenge challenge;
@@ -406,7 +406,7 @@ static void take_challenge(struct conn *c, const struct peer_reply *r)
     conn_say(c, "AVOW.PROOF", bytes_of(mac, sizeof(mac)));
 }
 
-static void take_welcome(struct conn *c, const struct peer_reply *r)
+static void take_welcome(struct peer_conn *c, const struct peer_reply *r)
 {
     struct peers *p = c->peers;
     struct link *l = c->link;
@@ -443,7 +443,7 @@ static void take_welcome(struct conn *c, const struct peer_reply *r)
 /* --- events of connections -------------------------------------------------------------------- */
 
 /* May end c; the caller looks at peers.current. */
-static void take_reply(struct conn *c, struct peer_reply *r)
+static void take_reply(struct peer_conn *c, struct peer_reply *r)
 {
     switch (c->state) {
     case CONN_WAITS_HELLO: take_hello(c, r); return;
@@ -463,7 +463,7 @@ static void take_reply(struct conn *c, struct peer_reply *r)
 }
 
 /* Feeds what was read; false when that was the end of c. */
-static bool conn_feed(struct conn *c, const char *data, size_t size)
+static bool conn_feed(struct peer_conn *c, const char *data, size_t size)
 {
     struct peers *p = c->peers;
     if (redisReaderFeed(c->reader, data, size) != REDIS_OK) {
@@ -494,7 +494,7 @@ static bool conn_feed(struct conn *c, const char *data, size_t size)
 }
 
 /* What the connection speaks is settled, and may be read. false: not yet, or c has ended. */
-static bool is_settled(struct conn *c)
+static bool is_settled(struct peer_conn *c)
 {
     if (c->state == CONN_SECURING) {
         if (peer_tls_proceed(c))
@@ -507,7 +507,7 @@ static bool is_settled(struct conn *c)
 }
 
 /* TLS gives a record at a time. */
-static void conn_read(struct conn *c)
+static void conn_read(struct peer_conn *c)
 {
     struct peers *p = c->peers;
     char data[READ_BYTES];
@@ -533,7 +533,7 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
 {
     (void)fd;
     (void)what;
-    struct conn *c = context;
+    struct peer_conn *c = context;
     struct peers *p = c->peers;
     if (is_settled(c))
         conn_read(c);
@@ -543,7 +543,7 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
 static void on_writable(evutil_socket_t fd, short what, void *context)
 {
     (void)what;
-    struct conn *c = context;
+    struct peer_conn *c = context;
     if (c->securing != NULL) {
         if (is_settled(c))
             conn_read(c);
@@ -582,9 +582,9 @@ struct event *peer_event_make(struct peers *p, int fd, short what, event_callbac
     return e;
 }
 
-struct conn *peer_conn_new(struct peers *p, struct link *l, int fd)
+struct peer_conn *peer_conn_new(struct peers *p, struct link *l, int fd)
 {
-    struct conn *c = xcalloc(1, sizeof(*c));
+    struct peer_conn *c = xcalloc(1, sizeof(*c));
     c->peers = p;
     c->link = l;
     stream_tcp_init(&c->stream, fd);
@@ -697,7 +697,7 @@ void peers_close(struct peers *p)
         link_free(p->links[--p->link_count]);
     struct queue_node *first;
     while ((first = queue_first(&p->incoming)) != NULL)
-        peer_conn_free(container_of(first, struct conn, node));
+        peer_conn_free(container_of(first, struct peer_conn, node));
     if (p->dns != NULL)
         evdns_base_free(p->dns, 1);
     event_free(p->acceptable);
@@ -719,7 +719,7 @@ void peers_identify(struct peers *p, const struct log_identity *identity)
     struct queue_node *next;
     for (struct queue_node *at = queue_first(&p->incoming); at != NULL; at = next) {
         next = queue_next(&p->incoming, at);
-        struct conn *c = container_of(at, struct conn, node);
+        struct peer_conn *c = container_of(at, struct peer_conn, node);
         if (c->state > CONN_WAITS_HELLO && c->hello.to != identity->node_id)
             peer_conn_end(c, false, "meant for another node");
     }

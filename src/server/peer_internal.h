@@ -33,7 +33,7 @@ enum conn_state {
     CONN_UP
 };
 
-struct conn {
+struct peer_conn {
     struct peers *peers;
     struct queue_node node;  /* in peers.incoming, unless a link's */
     struct queue_node dirty; /* in peers.dirty */
@@ -59,7 +59,7 @@ struct link {
     struct peer_address address;
     struct peer_address dialed; /* that, or by turns a hint */
     uint32_t attempts;          /* that failed, since it was up */
-    struct conn *conn; /* NULL: waits for retry, or for a name */
+    struct peer_conn *conn; /* NULL: waits for retry, or for a name */
     struct event *retry;
     struct evdns_getaddrinfo_request *resolving;
     bool dials_plain;  /* who is there answered TLS with none, a moment ago */
@@ -99,7 +99,7 @@ struct peers {
     size_t link_count;
     struct queue incoming, dirty;
     size_t incoming_count;
-    struct conn *current; /* whose replies are being taken; NULL once it has ended */
+    struct peer_conn *current; /* whose replies are being taken; NULL once it has ended */
     struct incarnation incarnations[INCARNATIONS_MAX];
     size_t incarnation_count;
     uint64_t complained_us, complaints;
@@ -107,12 +107,12 @@ struct peers {
 };
 
 /* peer.c */
-struct conn *peer_conn_new(struct peers *p, struct link *l, int fd); /* l NULL: accepted */
-void peer_conn_free(struct conn *c);
+struct peer_conn *peer_conn_new(struct peers *p, struct link *l, int fd); /* l NULL: accepted */
+void peer_conn_free(struct peer_conn *c);
 /* Ends c, which is void afterwards, and tells its link. refused: somebody there said no. */
-void peer_conn_end(struct conn *c, bool refused, const char *why);
+void peer_conn_end(struct peer_conn *c, bool refused, const char *why);
 /* c has something in its buffer: peers_flush() writes it. */
-void peer_conn_soon(struct conn *c);
+void peer_conn_soon(struct peer_conn *c);
 struct event *peer_event_make(struct peers *p, int fd, short what, event_callback_fn handler,
                               void *context);
 struct timeval peer_milliseconds(uint32_t ms);
@@ -121,24 +121,24 @@ struct timeval peer_milliseconds(uint32_t ms);
 enum status peer_hints_parse(struct peers *p, const char *hints, struct error *e) MUST_CHECK;
 void link_lost(struct link *l, bool was_up, bool refused, const char *why);
 /* Ends c, and dials again at once, to speak as builds do that know no feature levels. */
-void link_meets_older(struct conn *c);
+void link_meets_older(struct peer_conn *c);
 /* The same in plain text. */
-void link_meets_plain(struct conn *c);
+void link_meets_plain(struct peer_conn *c);
 void link_free(struct link *l);
 void links_dial_now(struct peers *p, uint64_t to); /* it has shown that it is there */
 
 /* peer_tls.c */
 /* c is connected: begins the TLS handshake. May end c. */
-void peer_tls_dial(struct conn *c);
+void peer_tls_dial(struct peer_conn *c);
 /* Something came for it. true: it is over, c speaks TLS; false: it goes on, or c has ended. */
-bool peer_tls_proceed(struct conn *c);
+bool peer_tls_proceed(struct peer_conn *c);
 /* c was accepted and its first bytes came: true: go on with them, or with what comes in TLS. */
-bool peer_tls_accept(struct conn *c);
+bool peer_tls_accept(struct peer_conn *c);
 /* Why c may not go on in plain text; NULL: it may, or speaks TLS. */
-const char *peer_tls_objection(const struct conn *c, bool they_speak_tls);
+const char *peer_tls_objection(const struct peer_conn *c, bool they_speak_tls);
 /* Of the last call that failed, as the other end may have said it: "unknown ca". */
 const char *peer_tls_broken_text(void);
 /* Behind the challenge in c->answered: what only the two ends of this TLS connection know. */
-void peer_tls_bind(struct conn *c);
+void peer_tls_bind(struct peer_conn *c);
 
 #endif

@@ -178,7 +178,7 @@ void link_lost(struct link *l, bool was_up, bool refused, const char *why)
     p->wake(p->context);
 }
 
-static void dial_anew(struct conn *c)
+static void dial_anew(struct peer_conn *c)
 {
     struct link *l = c->link;
     const struct timeval at_once = peer_milliseconds(0);
@@ -187,14 +187,14 @@ static void dial_anew(struct conn *c)
     event_add(l->retry, &at_once);
 }
 
-void link_meets_older(struct conn *c)
+void link_meets_older(struct peer_conn *c)
 {
     c->link->meets_older = true;
     c->link->dials_plain = c->stream.tls == NULL;
     dial_anew(c);
 }
 
-void link_meets_plain(struct conn *c)
+void link_meets_plain(struct peer_conn *c)
 {
     c->link->dials_plain = true;
     dial_anew(c);
@@ -255,7 +255,7 @@ static void port_send(void *context, uint64_t to, enum peer_channel channel,
 {
     struct peers *p = context;
     const struct link *l = link_find(p, to, channel);
-    struct conn *c = l == NULL ? NULL : l->conn;
+    struct peer_conn *c = l == NULL ? NULL : l->conn;
     if (c == NULL || c->state != CONN_UP || (p->chaos != NULL && chaos_drops_out(p->chaos, to))) {
         p->stats.frames_dropped++;
         return;

@@ -27,7 +27,7 @@
 enum first { FIRST_NOT_YET, FIRST_TLS, FIRST_PLAIN };
 
 /* What the other end speaks, by its first byte, which stays where it is. */
-static enum first first_byte(const struct conn *c)
+static enum first first_byte(const struct peer_conn *c)
 {
     uint8_t first;
     const ssize_t got = recv(c->stream.fd, &first, 1, MSG_PEEK);
@@ -37,7 +37,7 @@ static enum first first_byte(const struct conn *c)
                                                                             : FIRST_PLAIN;
 }
 
-static const char *failure(const struct conn *c)
+static const char *failure(const struct peer_conn *c)
 {
     const long verdict = SSL_get_verify_result(c->securing);
     const char *reason = ERR_reason_error_string(ERR_peek_error());
@@ -47,7 +47,7 @@ static const char *failure(const struct conn *c)
 }
 
 /* false: not yet, or c has ended. */
-static bool go_on(struct conn *c)
+static bool go_on(struct peer_conn *c)
 {
     ERR_clear_error();
     const int result = SSL_do_handshake(c->securing);
@@ -69,7 +69,7 @@ const char *peer_tls_broken_text(void)
     return reason == NULL ? "the TLS connection broke" : reason;
 }
 
-void peer_tls_dial(struct conn *c)
+void peer_tls_dial(struct peer_conn *c)
 {
     c->securing = certificates_session(c->peers->certificates, TLS_TO_PEERS, c->stream.fd);
     c->state = CONN_SECURING;
@@ -77,7 +77,7 @@ void peer_tls_dial(struct conn *c)
     go_on(c); /* says hello */
 }
 
-bool peer_tls_proceed(struct conn *c)
+bool peer_tls_proceed(struct peer_conn *c)
 {
     const struct peers *p = c->peers;
     if (c->has_begun)
@@ -108,7 +108,7 @@ static bool may_accept(struct peers *p)
     return p->tls_accepted++ < PEER_TLS_PER_SECOND;
 }
 
-bool peer_tls_accept(struct conn *c)
+bool peer_tls_accept(struct peer_conn *c)
 {
     struct peers *p = c->peers;
     const enum first first = first_byte(c);
@@ -123,7 +123,7 @@ bool peer_tls_accept(struct conn *c)
     return go_on(c);
 }
 
-const char *peer_tls_objection(const struct conn *c, bool they_speak_tls)
+const char *peer_tls_objection(const struct peer_conn *c, bool they_speak_tls)
 {
     const struct peers *p = c->peers;
     if (c->stream.tls != NULL || p->tls == TLS_REPLICATION_NO)
@@ -133,7 +133,7 @@ const char *peer_tls_objection(const struct conn *c, bool they_speak_tls)
     return they_speak_tls ? "both nodes speak TLS, and this connection does not" : NULL;
 }
 
-void peer_tls_bind(struct conn *c)
+void peer_tls_bind(struct peer_conn *c)
 {
     static const char label[] = "EXPORTER-avow-peer";
     uint8_t binding[BINDING_SIZE];

@@ -145,7 +145,7 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
     struct conn *c = slot->conn;
     server_end_script(context);
     script_trail_tell(context, c);
-    slot->shard.pending = NULL;
+    slot->shard.record = NULL;
     c->lost_reply = c->lost_reply || reply->is_cut;
     if (c->steps != NULL)
         steps_tell(c->steps, c->server);

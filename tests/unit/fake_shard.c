@@ -83,7 +83,7 @@ static bool note(const struct request *request, struct reply_slot *slot, bool is
             buf_append_u8(&call->words, ' ');
     }
     buf_append_u8(&call->words, 0);
-    slot->pending = call;
+    slot->record = call;
     return true;
 }
 
@@ -105,7 +105,7 @@ void fake_answer(struct server *s, size_t n, const char *reply)
     CHECK(r.out != NULL);
     buf_append_string(r.out, reply);
     call->is_answered = true;
-    call->slot->pending = NULL;
+    call->slot->record = NULL;
     server_shard_host.reply_end(s, call->slot, &r, NULL);
 }
 
@@ -167,11 +167,11 @@ bool shard_has_room(const struct shard *s)
 void shard_forget(struct shard *s, struct reply_slot *slot)
 {
     (void)s;
-    struct fake_call *call = slot->pending;
+    struct fake_call *call = slot->record;
     CHECK(call != NULL);
     CHECK(!call->is_answered);
     call->is_forgotten = true;
-    slot->pending = NULL;
+    slot->record = NULL;
 }
 
 bool shard_admin(struct shard *s, struct admin *admin)

@@ -90,7 +90,7 @@ static void reply_end(void *context, struct reply_slot *slot, const struct reply
     struct sw_world *w = context;
     struct sw_request *r = container_of(slot, struct sw_request, slot);
     assert_false(r->done);
-    assert_null(slot->pending);
+    assert_null(slot->record);
     assert_ptr_equal(reply->out, &r->reply);
     assert_true(r->reply.size > 0);
     r->done = true;
@@ -104,7 +104,7 @@ static void host_waits(void *context, struct reply_slot *slot)
     (void)context;
     struct sw_request *r = container_of(slot, struct sw_request, slot);
     assert_false(r->done);
-    assert_non_null(slot->pending);
+    assert_non_null(slot->record);
     r->waits = true;
 }
 

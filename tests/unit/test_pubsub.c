@@ -136,7 +136,7 @@ static void a_push_waits_for_the_end_of_its_clients_reply(void **state)
     assert_int_equal(pubsub_deliver(w->server, &m), 1);
     buf_append_string(r.out, "+OK\r\n");
     fake.calls[0].is_answered = true;
-    fake.calls[0].slot->pending = NULL;
+    fake.calls[0].slot->record = NULL;
     server_shard_host.reply_end(w->server, fake.calls[0].slot, &r, NULL);
     assert_string_equal(received(w), "*1\r\n+OK\r\n>3\r\n$7\r\nmessage\r\n$1\r\na\r\n$1\r\nx\r\n");
 }

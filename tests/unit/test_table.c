@@ -13,7 +13,7 @@
 #define OPERATIONS 400000
 
 struct item {
-    struct node node;
+    struct table_node node;
     char key[12];
 };
 
@@ -88,7 +88,7 @@ static void check_all(struct world *w)
     size_t walked = 0;
     for (size_t bucket = 0; bucket < table_bucket_count(&w->table); bucket++)
         for (size_t place = 0; place < table_bucket_size(&w->table, bucket); place++) {
-            struct node *n = table_at(&w->table, bucket, place);
+            struct table_node *n = table_at(&w->table, bucket, place);
             assert_true(w->is_there[container_of(n, struct item, node) - w->items]);
             walked++;
         }
@@ -139,7 +139,7 @@ static void a_walk_down_may_take_out_what_it_comes_to(void **state)
     for (size_t bucket = 0; bucket < table_bucket_count(&w->table); bucket++) {
         longest = MAX(longest, table_bucket_size(&w->table, bucket));
         for (size_t place = table_bucket_size(&w->table, bucket); place-- > 0;) {
-            struct node *n = table_at(&w->table, bucket, place);
+            struct table_node *n = table_at(&w->table, bucket, place);
             const size_t i = (size_t)(container_of(n, struct item, node) - w->items);
             if (i % 3 == 0)
                 continue;
