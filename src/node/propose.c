@@ -133,7 +133,7 @@ struct batch *propose_add(struct shard *s, const struct request *r, struct reply
 
 bool shard_write(struct shard *s, const struct request *request, struct reply_slot *slot)
 {
-    if (!shard_has_room(s))
+    if (!shard_admits(s, slot))
         return false;
     propose_add(s, request, slot);
     return true;

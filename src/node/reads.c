@@ -41,7 +41,7 @@ static struct batch *first_of(const struct queue *q)
 
 bool shard_read(struct shard *s, const struct request *request, struct reply_slot *slot, bool stale)
 {
-    if (!shard_has_room(s))
+    if (!shard_admits(s, slot))
         return false;
     struct batch **open = stale ? &s->read_stale : &s->read_open;
     if (*open == NULL)

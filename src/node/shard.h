@@ -27,6 +27,7 @@ struct reply_slot {
     void *record;      /* the shard's; NULL when not in flight */
     const void *owner; /* the connection, only compared: its reads are answered in their order also
                           when one has to wait for an expiry (§3.10). NULL: nobody's, no order */
+    bool is_admitted;  /* shard_has_room() held earlier in this iteration: it is not asked again */
 };
 
 /* What comes from other data halves, in the order of its sender (shard_relay). */

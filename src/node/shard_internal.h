@@ -154,6 +154,11 @@ struct shard {
     uint64_t batches, batched_requests, reads, read_rounds, duplicates, expiries, later_boot;
 };
 
+static inline bool shard_admits(const struct shard *s, const struct reply_slot *slot)
+{
+    return (slot != NULL && slot->is_admitted) || shard_has_room(s);
+}
+
 #define NEVER UINT64_MAX
 #define DIGEST_EVERY 4096 /* the same on all nodes (§5 rule 8) */
 

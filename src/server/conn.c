@@ -431,7 +431,7 @@ static size_t parse(struct conn *c, struct bytes input, bool *more)
         .inline_max = RESP_INLINE_MAX,
         .authenticated = !dispatch_needs_auth(c),
     };
-    size_t offset = 0, rewind = 0;
+    size_t offset = 0;
     enum dispatch outcome = DISPATCH_TAKEN;
     enum resp_result result = RESP_REQUEST;
     uint32_t taken = 0;
@@ -443,7 +443,7 @@ static size_t parse(struct conn *c, struct bytes input, bool *more)
             break;
         c->request_bytes = request.consumed;
         if (request.arg_count > 0)
-            outcome = dispatch_request(c, &request, offset, &rewind);
+            outcome = dispatch_request(c, &request);
         c->request_bytes = 0;
         if (outcome == DISPATCH_TAKEN) {
             offset += request.consumed;
@@ -451,18 +451,15 @@ static size_t parse(struct conn *c, struct bytes input, bool *more)
         }
         taken++;
     }
-    if (outcome != DISPATCH_REWIND && !c->is_dead && dispatch_end(c, &rewind) == DISPATCH_REWIND)
-        outcome = DISPATCH_REWIND;
+    dispatch_end(c);
     c->missing = result == RESP_NEED_MORE ? request.missing : 0;
     c->pipelines += taken > 0;
     c->pipelined += taken;
     const bool is_doubtful = result == RESP_PROTOCOL_ERROR && request.is_over_limit &&
                              !c->is_dead && judge_limits(c) == JUDGED_ASKED;
-    if (outcome == DISPATCH_REWIND || is_doubtful) {
+    if (is_doubtful) { /* the limit may have been raised elsewhere: this request is read again */
         resp_reader_clear(&c->reader);
         resp_reader_init(&c->reader);
-        offset = is_doubtful ? offset : rewind;
-        c->missing = 0;
     } else if (result == RESP_PROTOCOL_ERROR && !c->is_dead) {
         protocol_error(c, request.error);
         offset = input.size;

@@ -18,38 +18,23 @@ struct incoming {
     struct conn *conn;
     const struct bytes *parsed;
     uint32_t arg_count;
-    size_t offset;
-    size_t *rewind;
     const struct command *command;
     struct command_info *info;
 };
 
 /* --- held reads ------------------------------------------------------------------------------- */
 
-/* Submits the held reads, riding in the log batch or as reads, before anything else gets a slot.
- * false: from some one on there is no room; they are taken back, and *rewind is where the first of
- * them begins. */
-static bool release_holds(struct conn *c, bool ride, size_t *rewind)
+/* Submits the held reads, in the log batch (route_write) or as reads (route_read). Each was
+ * admitted when it was parsed, so none is refused now. */
+static void release_holds(struct conn *c, route_function *route)
 {
     struct server *s = c->server;
-    size_t i = 0;
-    for (; i < s->hold_count; i++) {
-        struct hold *hold = &s->holds[i];
-        CHECK(hold->slot->conn == c);
-        const bool has_room = ride ? route_write(hold->slot, &hold->request)
-                                   : route_read(hold->slot, &hold->request);
-        if (!has_room)
-            break;
-    }
-    const bool all = i == s->hold_count;
-    if (!all) {
-        *rewind = s->holds[i].offset;
-        s->is_full = true;
-        while (s->hold_count > i)
-            slot_pop(s->holds[--s->hold_count].slot);
+    for (size_t i = 0; i < s->hold_count; i++) {
+        CHECK(s->holds[i].slot->conn == c);
+        const bool is_taken = route(s->holds[i].slot, &s->holds[i].request);
+        CHECK(is_taken);
     }
     s->hold_count = 0;
-    return all;
 }
 
 /* --- answers at once -------------------------------------------------------------------------- */
@@ -78,10 +63,10 @@ static const struct bytes *shown_args(const struct incoming *in)
                ? secrets_shown(&in->conn->server->arena, in->parsed, in->arg_count) : in->parsed;
 }
 
-static struct slot *push(struct incoming *in)
+static struct slot *new_slot(struct incoming *in)
 {
     struct slot *slot = slot_push(in->conn, in->info);
-    if (in->conn->server->log_limits.wants_words)
+    if (in->info != NULL && in->conn->server->log_limits.wants_words)
         command_log_words(in->conn->server, &slot->words, shown_args(in), in->arg_count);
     else
         buf_reset(&slot->words);
@@ -89,11 +74,16 @@ static struct slot *push(struct incoming *in)
     return slot;
 }
 
+/* The slot of a request that is not held: the reads before it go first. */
+static struct slot *push(struct incoming *in)
+{
+    release_holds(in->conn, route_read);
+    return new_slot(in);
+}
+
 static enum dispatch answer_error(struct incoming *in, struct bytes text)
 {
-    if (!release_holds(in->conn, false, in->rewind))
-        return DISPATCH_REWIND;
-    struct slot *slot = slot_push(in->conn, in->info);
+    struct slot *slot = push(in);
     struct exec x;
     begin_exec(&x, slot, in);
     reply_error_bytes(&x, text);
@@ -122,8 +112,6 @@ static enum dispatch reject_text(struct incoming *in, const char *text)
 static enum dispatch answer_now(struct incoming *in)
 {
     struct conn *c = in->conn;
-    if (!release_holds(c, false, in->rewind))
-        return DISPATCH_REWIND;
     struct slot *slot = push(in);
     struct exec x;
     begin_exec(&x, slot, in);
@@ -143,10 +131,9 @@ static enum dispatch answer_now(struct incoming *in)
     return DISPATCH_TAKEN;
 }
 
-/* What changed the session; held reads were released before. */
+/* What changed the session. */
 static enum dispatch answer_ok(struct incoming *in, const char *text)
 {
-    CHECK(in->conn->server->hold_count == 0);
     struct slot *slot = push(in);
     struct exec x;
     begin_exec(&x, slot, in);
@@ -177,7 +164,7 @@ static enum dispatch no_room(struct incoming *in)
 }
 
 static enum dispatch route_request(struct incoming *in, const struct request *request,
-                            bool (*route)(struct slot *slot, const struct request *request))
+                                   route_function *route)
 {
     struct slot *slot = push(in);
     if (route(slot, request))
@@ -197,8 +184,9 @@ static enum dispatch dispatch_read(struct incoming *in, struct request *request)
         return no_room(in);
     CHECK(s->hold_count < HOLDS_MAX);
     request->args = keep_args(in);
-    struct slot *slot = push(in);
-    s->holds[s->hold_count++] = (struct hold){*request, slot, in->offset};
+    struct slot *slot = new_slot(in);
+    slot->shard.is_admitted = true;
+    s->holds[s->hold_count++] = (struct hold){*request, slot};
     return DISPATCH_TAKEN;
 }
 
@@ -207,8 +195,7 @@ static enum dispatch dispatch_write(struct incoming *in, const struct request *r
     struct conn *c = in->conn;
     if (c->reads_in_flight > 0) /* they must not see it */
         return DISPATCH_LATER;
-    if (!release_holds(c, true, in->rewind))
-        return DISPATCH_REWIND;
+    release_holds(c, route_write);
     return route_request(in, request, route_write);
 }
 
@@ -217,8 +204,6 @@ static enum dispatch dispatch_write(struct incoming *in, const struct request *r
 /* All before it has been answered, or LATER. */
 static enum dispatch barrier(struct incoming *in)
 {
-    if (!release_holds(in->conn, false, in->rewind))
-        return DISPATCH_REWIND;
     return in->conn->slot_count > 0 ? DISPATCH_LATER : DISPATCH_TAKEN;
 }
 
@@ -298,8 +283,6 @@ static uint32_t flags_of(const struct incoming *in)
 static enum dispatch queue_command(struct incoming *in)
 {
     struct session *session = &in->conn->session;
-    if (!release_holds(in->conn, false, in->rewind))
-        return DISPATCH_REWIND;
     if (in->command->flags & CMD_NO_MULTI)
         return reject_text(in, "ERR Command not allowed inside a transaction");
     if (in->command->flags & CMD_NOT_YET) {
@@ -417,8 +400,6 @@ static enum dispatch dispatch_watch(struct incoming *in)
 static enum dispatch dispatch_op(struct incoming *in)
 {
     struct session *session = &in->conn->session;
-    if (!release_holds(in->conn, false, in->rewind))
-        return DISPATCH_REWIND;
     switch ((enum session_op)in->info->op) {
     case OP_MULTI:
         if (session->in_multi)
@@ -627,8 +608,6 @@ static bool is_http(struct bytes name)
 static enum dispatch refuse_http(struct incoming *in)
 {
     struct conn *c = in->conn;
-    if (!release_holds(c, false, in->rewind))
-        return DISPATCH_REWIND;
     log_warn("client", "HTTP where commands are expected: closed", "id=%llu addr=%s",
              (unsigned long long)c->id, c->address);
     conn_close(c, "HTTP");
@@ -671,8 +650,6 @@ static enum dispatch dispatch_script(struct incoming *in)
         machine_script_shorten(m, &request, &s->arena);
         return dispatch_write(in, &request);
     }
-    if (!release_holds(c, false, in->rewind))
-        return DISPATCH_REWIND;
     return route_request(in, &request, route_read);
 }
 
@@ -788,12 +765,10 @@ static enum dispatch dispatch_follower(struct incoming *in)
     return no_room(in);
 }
 
-enum dispatch dispatch_request(struct conn *c, const struct resp_request *r, size_t offset,
-                               size_t *rewind)
+enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
 {
     struct server *s = c->server;
-    struct incoming in = {.conn = c, .parsed = r->args, .arg_count = (uint32_t)r->arg_count,
-                          .offset = offset, .rewind = rewind};
+    struct incoming in = {.conn = c, .parsed = r->args, .arg_count = (uint32_t)r->arg_count};
     if (c->is_follower)
         return dispatch_follower(&in);
     if (c->is_mover && migrate_ended(c, r))
@@ -825,9 +800,9 @@ enum dispatch dispatch_request(struct conn *c, const struct resp_request *r, siz
     return outcome;
 }
 
-enum dispatch dispatch_end(struct conn *c, size_t *rewind)
+void dispatch_end(struct conn *c)
 {
-    return release_holds(c, false, rewind) ? DISPATCH_TAKEN : DISPATCH_REWIND;
+    release_holds(c, route_read);
 }
 
 /* --- afterwards ------------------------------------------------------------------------------- */

@@ -17,15 +17,12 @@
 enum dispatch {
     DISPATCH_TAKEN,  /* consume it */
     DISPATCH_LATER,  /* do not: it comes again when slots have drained or room has come */
-    DISPATCH_REWIND, /* held reads found no room: parsing starts again at *rewind */
 };
 
-/* offset: where the request begins in the connection's input. */
-enum dispatch dispatch_request(struct conn *c, const struct resp_request *r, size_t offset,
-                               size_t *rewind);
+enum dispatch dispatch_request(struct conn *c, const struct resp_request *r);
 
 /* The connection's parsing ends for this turn: its held reads become reads. */
-enum dispatch dispatch_end(struct conn *c, size_t *rewind);
+void dispatch_end(struct conn *c);
 
 /* Whether the connection has to authenticate first. */
 bool dispatch_needs_auth(const struct conn *c);

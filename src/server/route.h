@@ -17,4 +17,6 @@ bool route_confirm(struct slot *slot);
 /* WATCH: a read that confirms; the stamps are taken when it is answered. args as the command's. */
 bool route_watch(struct slot *slot, const struct bytes *args, uint32_t arg_count);
 
+typedef bool route_function(struct slot *slot, const struct request *request);
+
 #endif

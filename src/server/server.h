@@ -50,7 +50,6 @@ struct node;
 struct hold {
     struct request request;
     struct slot *slot;
-    size_t offset; /* where its bytes begin in the input of its connection */
 };
 
 /* What admin makes of it, handed in by main: server does not know admin. */

@@ -68,9 +68,9 @@ void fake_set_password(struct acl *a, struct bytes password)
 
 static bool note(const struct request *request, struct reply_slot *slot, bool is_read)
 {
-    if (fake.room == 0)
+    if (fake.room == 0 && (slot == NULL || !slot->is_admitted))
         return false;
-    fake.room--;
+    fake.room -= fake.room > 0;
     CHECK(fake.count < FAKE_CALLS_MAX);
     struct fake_call *call = &fake.calls[fake.count++];
     *call = (struct fake_call){.is_read = is_read, .kind = request->kind, .flags = request->flags,
