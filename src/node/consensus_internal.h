@@ -1,10 +1,11 @@
 /* consensus_internal.h -- what the files of the consensus half share; nobody else includes it.
  *
- *   consensus.c    open, the turn, mails, status
+ *   consensus.c    the turn, mails; consensus_open.c, consensus_status.c
  *   output.c       raft_flush(): the write, messages held until it is durable, the lease
  *   deliver.c      committed entries and status to the shard
  *   peers.c        frames from peers, frames to peers, old entries fetched for them, who is up
- *   batches.c      proposals: our own batches on their way, the leader's books
+ *   forward.c      our own batches on their way to the leader
+ *   accept.c       the leader's side: which batches become entries
  *   leader_clock.c the time that a leader gives to entries and reads
  *   rounds.c       read rounds: ours and our peers'
  *   snapshot.h     snapshots sent and taken, the log cut: snapshot_*.c, compact.c; backup, archive
@@ -176,14 +177,20 @@ struct peer *peer_need(struct consensus *c, raft_node node); /* NULL: no room */
 struct fetch *fetch_start(struct consensus *c, raft_node peer, const struct log_range *range);
 void fetch_free(struct fetch *f);
 
-/* batches.c */
-void batches_mail(struct consensus *c, const struct consensus_mail *mail);
-void batches_settled(struct consensus *c, uint64_t number);
-void batches_resend(struct consensus *c); /* all unsettled ones of this term, again */
-void batches_turn(struct consensus *c);   /* propose or send what is not on its way */
-void batches_close(struct consensus *c);
-void batches_receive(struct consensus *c, raft_node from, const struct wire_propose *propose);
-void batches_from(struct consensus *c, const struct wire_propose_from *from);
+/* accept.c */
+enum taken { BATCH_TAKEN, BATCH_COPY, BATCH_REFUSED, BATCH_BUSY };
+/* *last: the origin's last batch that was accepted before, in this term. */
+enum taken accept_batch(struct consensus *c, raft_node node, const struct wire_propose *p,
+                        uint64_t *last);
+void accept_frame(struct consensus *c, raft_node from, const struct wire_propose *propose);
+
+/* forward.c */
+void forward_mail(struct consensus *c, const struct consensus_mail *mail);
+void forward_settled(struct consensus *c, uint64_t number);
+void forward_resend(struct consensus *c); /* all unsettled ones of this term, again */
+void forward_turn(struct consensus *c);   /* propose or send what is not on its way */
+void forward_close(struct consensus *c);
+void forward_from(struct consensus *c, const struct wire_propose_from *from);
 
 /* rounds.c */
 void rounds_mail(struct consensus *c, uint64_t read_id);
@@ -193,7 +200,8 @@ void rounds_answer(struct consensus *c, const struct raft_read *read);
 void rounds_leader_changed(struct consensus *c);
 void rounds_turn(struct consensus *c);
 
-/* consensus.c */
+/* consensus.c, consensus_open.c, consensus_status.c */
+void core_record(struct consensus *c); /* hands c->trace to the recorder */
 void learn_members(struct consensus *c, const struct members *m);
 void members_said(struct consensus *c, raft_index index, const struct members *m);
 void consensus_become(struct consensus *c, const struct wire_introduce *introduce);

@@ -115,7 +115,7 @@ struct inbound {
     struct block *frame;
 };
 
-/* --- batches.c -------------------------------------------------------------------------------- */
+/* --- forward.c, accept.c ---------------------------------------------------------------------- */
 
 struct own_batch {
     struct queue_node node;

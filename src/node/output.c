@@ -319,7 +319,7 @@ static void note_role(struct consensus *c, const struct raft_output *out)
              out->leader);
     if (!new_leader)
         return;
-    batches_resend(c);
+    forward_resend(c);
     rounds_leader_changed(c);
     c->role_news = true; /* what waited for a leader goes in this turn */
 }

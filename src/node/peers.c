@@ -502,8 +502,8 @@ static void receive_frame(struct consensus *c, raft_node from, struct bytes byte
         show_taken(c, from, f, bytes.size);
     switch (f->type) {
     case WIRE_RAFT: receive_raft(c, from, &f->raft, bytes.size); return;
-    case WIRE_PROPOSE: batches_receive(c, from, &f->propose); return;
-    case WIRE_PROPOSE_FROM: batches_from(c, &f->propose_from); return;
+    case WIRE_PROPOSE: accept_frame(c, from, &f->propose); return;
+    case WIRE_PROPOSE_FROM: forward_from(c, &f->propose_from); return;
     case WIRE_READ: rounds_receive(c, from, &f->read); return;
     case WIRE_READ_REPLY: rounds_reply(c, &f->read_reply); return;
     case WIRE_ADMIN: admin_receive(c, from, &f->admin); return;
@@ -587,7 +587,7 @@ void consensus_peer_event(struct consensus *c, uint64_t node, enum peer_channel 
         if (channel == CHANNEL_CONTROL && p->up[CHANNEL_DATA]) /* now we know what it runs */
             lives_say(c, node, CHANNEL_DATA);
         if (node == c->leader && channel == CHANNEL_DATA)
-            batches_resend(c);
+            forward_resend(c);
         if (channel == CHANNEL_DATA)
             snapshot_send_up(c, node);
         if (node == c->leader && channel == CHANNEL_CONTROL)

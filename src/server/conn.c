@@ -22,177 +22,8 @@
 #include "server/rdb_transfer.h"
 #include "server/steps.h"
 
-#define SLOT_MEMORY_KEPT 1024       /* bytes of reply memory that a free slot keeps */
 #define EVICTIONS_PER_CRON 64
-#define FREE_SLOTS_MAX 65536
 #define TLS_MEMORY ((size_t)26 * 1024) /* what OpenSSL holds for an idle connection, measured */
-
-/* --- slots ------------------------------------------------------------------------------------ */
-
-struct slot *slot_push(struct conn *c, struct command_info *info)
-{
-    struct server *s = c->server;
-    struct slot *slot = s->free_slots;
-    if (slot != NULL) {
-        s->free_slots = slot->next;
-        s->free_slot_count--;
-    } else {
-        slot = xcalloc(1, sizeof(*slot));
-    }
-    struct session *session = &c->session;
-    slot->shard = (struct reply_slot){.owner = c};
-    slot->conn = c;
-    slot->info = info;
-    slot->request_bytes = c->request_bytes;
-    slot->reply_from = SIZE_MAX; /* until slot_begin(): no reply */
-    slot->pending = NULL;
-    slot->kind = SLOT_COMMAND;
-    slot->flight = FLIGHT_NONE;
-    slot->protocol = session->protocol;
-    slot->is_done = false;
-    slot->is_silent = session->is_silent || session->skips_next;
-    session->skips_next = false;
-    slot->caching = c->tracker.caching;
-    slot->next = NULL;
-    slot->prev = c->last;
-    if (c->last != NULL)
-        c->last->next = slot;
-    else
-        c->first = slot;
-    c->last = slot;
-    c->slot_count++;
-    return slot;
-}
-
-static void slot_release(struct slot *slot)
-{
-    struct server *s = slot->conn->server;
-    CHECK(slot->shard.record == NULL);
-    CHECK(slot->pending == NULL);
-    slot->conn = NULL;
-    if (slot->reply.capacity > SLOT_MEMORY_KEPT)
-        buf_clear(&slot->reply);
-    buf_reset(&slot->reply);
-    if (s->free_slot_count >= FREE_SLOTS_MAX) {
-        buf_clear(&slot->reply);
-        buf_clear(&slot->words);
-        free(slot);
-        return;
-    }
-    slot->next = s->free_slots;
-    s->free_slots = slot;
-    s->free_slot_count++;
-}
-
-static void slot_unlink(struct slot *slot)
-{
-    struct conn *c = slot->conn;
-    if (slot->prev != NULL)
-        slot->prev->next = slot->next;
-    else
-        c->first = slot->next;
-    if (slot->next != NULL)
-        slot->next->prev = slot->prev;
-    else
-        c->last = slot->prev;
-    c->slot_count--;
-}
-
-void slot_pop(struct slot *slot)
-{
-    CHECK(slot == slot->conn->last);
-    CHECK(slot->flight == FLIGHT_NONE);
-    slot->conn->session.skips_next = slot->is_silent && !slot->conn->session.is_silent;
-    slot_unlink(slot);
-    slot_release(slot);
-}
-
-struct buf *slot_out(struct slot *slot)
-{
-    if (slot->is_silent || slot->kind != SLOT_COMMAND)
-        return &slot->conn->server->discard;
-    return slot->conn->first == slot ? &slot->conn->out : &slot->reply;
-}
-
-void slot_begin(struct slot *slot)
-{
-    slot->conn->server->replying = slot;
-    slot->reply_from = slot_out(slot)->size;
-}
-
-/* What was pushed while its reply was made. */
-static void take_pushes(struct slot *slot)
-{
-    struct conn *c = slot->conn;
-    if (c->server->replying == slot)
-        c->server->replying = NULL;
-    if (c->pushes.size == 0)
-        return;
-    buf_append_bytes(c->first == slot ? &c->out : &slot->reply, buf_bytes(&c->pushes));
-    buf_clear(&c->pushes);
-}
-
-void slot_block(struct slot *slot)
-{
-    struct conn *c = slot->conn;
-    if (c->blocked == slot)
-        return; /* lost by the others while it lived, and registered anew (§3.5 step 7) */
-    CHECK(c->blocked == NULL);
-    CHECK(slot == c->first); /* it is a barrier: alone */
-    CHECK(slot == c->last);
-    c->blocked = slot;
-    take_pushes(slot); /* nothing was said yet, and it may be long until something is */
-    conn_watch_end(c, true);
-    conn_make_ready(c); /* to be read again, see read_ahead() */
-}
-
-static void unblock(struct conn *c)
-{
-    if (c->blocked == NULL)
-        return;
-    c->blocked = NULL;
-    conn_watch_end(c, false);
-}
-
-void slot_complete(struct slot *slot)
-{
-    struct conn *c = slot->conn;
-    CHECK(!slot->is_done);
-    slot->is_done = true;
-    take_pushes(slot);
-    if (slot == c->blocked)
-        unblock(c);
-    if (slot->flight == FLIGHT_READ)
-        c->reads_in_flight--;
-    else if (slot->flight == FLIGHT_WRITE)
-        c->writes_in_flight--;
-    slot->flight = FLIGHT_NONE;
-    while (c->first != NULL && c->first->is_done) {
-        struct slot *head = c->first;
-        if (head->reply.size > 0)
-            buf_append_bytes(&c->out, buf_bytes(&head->reply));
-        slot_unlink(head);
-        slot_release(head);
-    }
-    buf_reset(&c->server->discard);
-    conn_note_output(c);
-    if (c->slot_count == 0)
-        c->in_barrier = false;
-    if (c->waits || !c->reads_enabled || (c->closes && c->slot_count == 0))
-        conn_make_ready(c);
-}
-
-void slots_free(struct server *s)
-{
-    while (s->free_slots != NULL) {
-        struct slot *slot = s->free_slots;
-        s->free_slots = slot->next;
-        buf_clear(&slot->reply);
-        buf_clear(&slot->words);
-        free(slot);
-    }
-    s->free_slot_count = 0;
-}
 
 /* --- life ------------------------------------------------------------------------------------- */
 
@@ -259,27 +90,6 @@ static void forget_id(struct conn *c)
     *at = c->next_of_id;
 }
 
-static void forget_slots(struct conn *c)
-{
-    struct server *s = c->server;
-    if (s->replying != NULL && s->replying->conn == c)
-        s->replying = NULL;
-    if (s->hold_count > 0 && s->holds[0].slot->conn == c)
-        s->hold_count = 0;
-    while (c->first != NULL) {
-        struct slot *slot = c->first;
-        if (slot->shard.record != NULL)
-            shard_forget(s->shard, &slot->shard);
-        slot->shard.record = NULL;
-        if (slot->pending != NULL)
-            pending_cancel(slot->pending);
-        slot_unlink(slot);
-        slot_release(slot);
-    }
-    confirm_forget(s, &c->confirm);
-    c->reads_in_flight = c->writes_in_flight = 0;
-}
-
 void conn_close(struct conn *c, const char *why)
 {
     if (c->is_dead)
@@ -287,8 +97,7 @@ void conn_close(struct conn *c, const char *why)
     log_debug("client", "connection closed", "id=%llu addr=%s why=%s", (unsigned long long)c->id,
               c->address, why);
     c->is_dead = true;
-    unblock(c);
-    forget_slots(c);
+    slots_forget(c);
     forget_id(c);
     conn_forget_listening(c);
     conn_socket_close(c);
@@ -603,8 +412,7 @@ static void watch_socket(struct conn *c)
 static void end_input(struct conn *c)
 {
     if (c->blocked != NULL) {
-        unblock(c);
-        forget_slots(c);
+        slots_forget(c);
         c->waits = false;
     }
     if (!c->waits)

@@ -188,7 +188,7 @@ void conns_look_at_load(struct server *s);
 /* From an I/O thread: io_tell of io_threads.h. */
 void conn_socket_hear(void *conn, unsigned news, const struct io_rest *rest);
 
-/* --- slots ------------------------------------------------------------------------------------ */
+/* --- reply_queue.c ---------------------------------------------------------------------------- */
 
 /* The place of the next reply, at the end of the queue. */
 struct slot *slot_push(struct conn *c, struct command_info *info);
@@ -203,6 +203,8 @@ struct buf *slot_out(struct slot *slot);
 void slot_block(struct slot *slot);
 /* The reply is there: it, and those behind it that waited, go on to out. */
 void slot_complete(struct slot *slot);
+/* Drops all its slots: what is in flight gets no reply. */
+void slots_forget(struct conn *c);
 void slots_free(struct server *s); /* the pool */
 
 #endif

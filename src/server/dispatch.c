@@ -1,4 +1,4 @@
-#include "server/dispatch.h"
+#include "server/dispatch_internal.h"
 
 #include "base/encode.h"
 #include "base/log.h"
@@ -8,19 +8,9 @@
 #include "resp/resp_write.h"
 #include "server/judge.h"
 #include "server/local.h"
-#include "server/node.h"
 #include "server/pause.h"
 #include "server/refusal.h"
 #include "server/route.h"
-
-/* A request on its way through the checks. */
-struct incoming {
-    struct conn *conn;
-    const struct bytes *parsed;
-    uint32_t arg_count;
-    const struct command *command;
-    struct command_info *info;
-};
 
 /* --- held reads ------------------------------------------------------------------------------- */
 
@@ -39,7 +29,7 @@ static void release_holds(struct conn *c, route_function *route)
 
 /* --- answers at once -------------------------------------------------------------------------- */
 
-static void begin_exec(struct exec *x, struct slot *slot, const struct incoming *in)
+void dispatch_begin_reply(struct exec *x, struct slot *slot, const struct incoming *in)
 {
     struct server *s = slot->conn->server;
     *x = (struct exec){
@@ -74,18 +64,17 @@ static struct slot *new_slot(struct incoming *in)
     return slot;
 }
 
-/* The slot of a request that is not held: the reads before it go first. */
-static struct slot *push(struct incoming *in)
+struct slot *dispatch_slot(struct incoming *in)
 {
     release_holds(in->conn, route_read);
     return new_slot(in);
 }
 
-static enum dispatch answer_error(struct incoming *in, struct bytes text)
+enum dispatch dispatch_error(struct incoming *in, struct bytes text)
 {
-    struct slot *slot = push(in);
+    struct slot *slot = dispatch_slot(in);
     struct exec x;
-    begin_exec(&x, slot, in);
+    dispatch_begin_reply(&x, slot, in);
     reply_error_bytes(&x, text);
     stats_count_errors(&in->conn->server->stats, x.reply.error_code, 1);
     slot_complete(slot);
@@ -100,21 +89,20 @@ static enum dispatch reject(struct incoming *in, struct bytes text)
         in->info->rejected++;
     if (session->in_multi)
         session->has_failed = true;
-    return answer_error(in, text);
+    return dispatch_error(in, text);
 }
 
-static enum dispatch reject_text(struct incoming *in, const char *text)
+enum dispatch dispatch_reject(struct incoming *in, const char *text)
 {
     return reject(in, bytes_from_string(text));
 }
 
-/* Runs what depends on nothing in flight: its reply waits in its slot. */
-static enum dispatch answer_now(struct incoming *in)
+enum dispatch dispatch_now(struct incoming *in)
 {
     struct conn *c = in->conn;
-    struct slot *slot = push(in);
+    struct slot *slot = dispatch_slot(in);
     struct exec x;
-    begin_exec(&x, slot, in);
+    dispatch_begin_reply(&x, slot, in);
     slot_begin(slot);
     c->server->running = slot;
     if (in->command->flags & (CMD_LOCAL | CMD_NOT_YET | CMD_PURE))
@@ -131,12 +119,11 @@ static enum dispatch answer_now(struct incoming *in)
     return DISPATCH_TAKEN;
 }
 
-/* What changed the session. */
-static enum dispatch answer_ok(struct incoming *in, const char *text)
+enum dispatch dispatch_ok(struct incoming *in, const char *text)
 {
-    struct slot *slot = push(in);
+    struct slot *slot = dispatch_slot(in);
     struct exec x;
-    begin_exec(&x, slot, in);
+    dispatch_begin_reply(&x, slot, in);
     reply_simple(&x, text);
     dispatch_account(slot, &x.reply);
     slot_complete(slot);
@@ -157,20 +144,20 @@ static const struct bytes *keep_args(struct incoming *in)
     return args;
 }
 
-static enum dispatch no_room(struct incoming *in)
+enum dispatch dispatch_no_room(struct incoming *in)
 {
     in->conn->server->is_full = true;
     return DISPATCH_LATER;
 }
 
-static enum dispatch route_request(struct incoming *in, const struct request *request,
-                                   route_function *route)
+enum dispatch dispatch_route(struct incoming *in, const struct request *request,
+                             route_function *route)
 {
-    struct slot *slot = push(in);
+    struct slot *slot = dispatch_slot(in);
     if (route(slot, request))
         return DISPATCH_TAKEN;
     slot_pop(slot);
-    return no_room(in);
+    return dispatch_no_room(in);
 }
 
 static enum dispatch dispatch_read(struct incoming *in, struct request *request)
@@ -179,9 +166,9 @@ static enum dispatch dispatch_read(struct incoming *in, struct request *request)
     struct server *s = c->server;
     if (c->writes_in_flight > 0) /* it must see them: it rides behind them, and behind reads that
                                     follow a script there (§3.4 step 2) */
-        return c->reads_in_flight > 0 ? DISPATCH_LATER : route_request(in, request, route_write);
+        return c->reads_in_flight > 0 ? DISPATCH_LATER : dispatch_route(in, request, route_write);
     if (!shard_has_room(s->shard))
-        return no_room(in);
+        return dispatch_no_room(in);
     CHECK(s->hold_count < HOLDS_MAX);
     request->args = keep_args(in);
     struct slot *slot = new_slot(in);
@@ -190,31 +177,29 @@ static enum dispatch dispatch_read(struct incoming *in, struct request *request)
     return DISPATCH_TAKEN;
 }
 
-static enum dispatch dispatch_write(struct incoming *in, const struct request *request)
+enum dispatch dispatch_write(struct incoming *in, const struct request *request)
 {
     struct conn *c = in->conn;
     if (c->reads_in_flight > 0) /* they must not see it */
         return DISPATCH_LATER;
     release_holds(c, route_write);
-    return route_request(in, request, route_write);
+    return dispatch_route(in, request, route_write);
 }
 
 /* --- order ------------------------------------------------------------------------------------ */
 
-/* All before it has been answered, or LATER. */
-static enum dispatch barrier(struct incoming *in)
+enum dispatch dispatch_barrier(struct incoming *in)
 {
     return in->conn->slot_count > 0 ? DISPATCH_LATER : DISPATCH_TAKEN;
 }
 
-/* Nothing is dispatched behind it before it is answered. */
-static enum dispatch alone(struct incoming *in, enum dispatch outcome)
+enum dispatch dispatch_alone(struct incoming *in, enum dispatch outcome)
 {
     in->conn->in_barrier = outcome == DISPATCH_TAKEN && in->conn->slot_count > 0;
     return outcome;
 }
 
-static struct request plain_request(const struct incoming *in, uint32_t db)
+struct request dispatch_as_request(const struct incoming *in, uint32_t db)
 {
     const uint32_t flags = in->command->flags;
     uint8_t request_flags = 0;
@@ -241,14 +226,6 @@ static bool runs_here(const struct incoming *in, const struct command *command)
             !in->conn->session.in_multi);
 }
 
-/* --- transactions ----------------------------------------------------------------------------- */
-
-/* Then Redis queues nothing any more, be it a read: a queue takes memory too. */
-static bool is_out_of_memory(const struct server *s)
-{
-    return settings_are_full(s->settings, shard_keyspace(s->shard));
-}
-
 /* What apply has no use for never gets into the log. A command of this node's own needs it: in EXEC
  * it finds it with the session. */
 static void hide_secrets(struct incoming *in)
@@ -262,10 +239,7 @@ static void hide_secrets(struct incoming *in)
         in->parsed = secrets_hidden(arena, in->parsed, in->arg_count);
 }
 
-/* What it may do: a transaction what any of its commands may. With CMD_MAY_REPLICATE is what Redis
- * calls a write (CMD_PLAIN: SCRIPT LOAD is none there), without it a script that says that it only
- * reads. */
-static uint32_t flags_of(const struct incoming *in)
+uint32_t dispatch_flags(const struct incoming *in)
 {
     const struct server *s = in->conn->server;
     const uint32_t flags = in->command->flags;
@@ -275,165 +249,9 @@ static uint32_t flags_of(const struct incoming *in)
         return flags | CMD_MAY_REPLICATE;
     if (!(flags & CMD_TRY_READ) || s->shard == NULL)
         return flags;
-    const struct request request = plain_request(in, in->conn->session.db);
+    const struct request request = dispatch_as_request(in, in->conn->session.db);
     return machine_script_only_reads(shard_machine(s->shard), in->command, &request)
                ? flags & ~(uint32_t)CMD_MAY_REPLICATE : flags;
-}
-
-static enum dispatch queue_command(struct incoming *in)
-{
-    struct session *session = &in->conn->session;
-    if (in->command->flags & CMD_NO_MULTI)
-        return reject_text(in, "ERR Command not allowed inside a transaction");
-    if (in->command->flags & CMD_NOT_YET) {
-        session->has_failed = true;
-        return answer_now(in);
-    }
-    if (is_out_of_memory(in->conn->server))
-        return reject_text(in, "OOM command not allowed when used memory > 'maxmemory'.");
-    struct request request = plain_request(in, session->multi_db);
-    pubsub_add_audience(in->conn->server, in->command, &request);
-    const bool has_room = session_multi_has_room(session, &request);
-    if (has_room && (request.flags & REQUEST_LOCAL) && in->info->has_secret)
-        request.args = session_withhold(session, &in->conn->server->arena, &request);
-    if (has_room)
-        session_multi_add(session, &request, flags_of(in));
-    else
-        return reject_text(in, "ERR a transaction may have 1048576 commands that take 1 GiB, not "
-                               "more; it is discarded");
-    int64_t db;
-    if (strcmp(in->info->name, "select") == 0 && bytes_to_int64(in->parsed[1], &db) && db >= 0 &&
-        (uint64_t)db < in->conn->server->settings->databases)
-        session->multi_db = (uint32_t)db;
-    struct slot *slot = push(in);
-    struct exec x;
-    begin_exec(&x, slot, in);
-    reply_simple(&x, "QUEUED");
-    slot_complete(slot); /* and no account of it: EXEC calls it */
-    return DISPATCH_TAKEN;
-}
-
-/* Ends the transaction with an empty array or, is_nil, without having run it. */
-static enum dispatch exec_nothing(struct incoming *in, bool is_nil)
-{
-    session_multi_end(&in->conn->session);
-    struct slot *slot = push(in);
-    struct exec x;
-    begin_exec(&x, slot, in);
-    if (is_nil)
-        reply_null_array(&x);
-    else
-        reply_array(&x, 0);
-    dispatch_account(slot, &x.reply);
-    slot_complete(slot);
-    return DISPATCH_TAKEN;
-}
-
-/* A watched key was absent, and something has happened to it since (key_changes.h). */
-static bool has_missed_change(const struct conn *c)
-{
-    const struct session *session = &c->session;
-    for (uint32_t i = 0; i < session->watch_count; i++) {
-        const struct watch *w = &session->watches[i];
-        if (w->stamp == 0 &&
-            key_changes_since(&c->server->key_changes, w->selected, w->key, w->seen))
-            return true;
-    }
-    return false;
-}
-
-static enum dispatch dispatch_exec(struct incoming *in)
-{
-    struct session *session = &in->conn->session;
-    if (!session->in_multi)
-        return answer_error(in, BYTES("ERR EXEC without MULTI"));
-    if (session->has_failed) {
-        session_multi_end(session);
-        return answer_error(
-            in, BYTES("EXECABORT Transaction discarded because of previous errors."));
-    }
-    if (refusal_lacks_space(in->conn->server, session->flags_any)) {
-        session_multi_end(session);
-        return answer_error(in, bytes_from_string(refusal_space_exec(in->conn->server)));
-    }
-    if (session->queue_count == 0 && session->watch_count == 0)
-        return exec_nothing(in, false);
-    if (refusal_room(in->conn->server) != NULL) {
-        session_multi_end(session);
-        return answer_error(in, bytes_from_string(refusal_room(in->conn->server)));
-    }
-    struct request request;
-    session_exec_request(session, &in->conn->server->arena, &request);
-    const bool is_barrier = session->watch_count > 0 || session->flags_any & CMD_LOCAL;
-    enum dispatch outcome = is_barrier ? barrier(in) : DISPATCH_TAKEN;
-    if (outcome != DISPATCH_TAKEN)
-        return outcome;
-    if (has_missed_change(in->conn)) /* all earlier replies of the connection are made: a barrier */
-        return exec_nothing(in, true);
-    if (session->only_reads && session->watch_count == 0 && in->conn->writes_in_flight == 0)
-        outcome = route_request(in, &request, route_read);
-    else
-        outcome = dispatch_write(in, &request);
-    if (is_barrier)
-        outcome = alone(in, outcome);
-    if (outcome == DISPATCH_TAKEN)
-        session_multi_end(session);
-    return outcome;
-}
-
-static enum dispatch dispatch_watch(struct incoming *in)
-{
-    if (in->conn->session.in_multi)
-        return answer_error(in, BYTES("ERR WATCH inside MULTI is not allowed"));
-    const enum dispatch outcome = barrier(in);
-    if (outcome != DISPATCH_TAKEN)
-        return outcome;
-    struct slot *slot = push(in);
-    slot->kind = SLOT_WATCH;
-    if (!route_watch(slot, in->parsed, in->arg_count)) {
-        slot_pop(slot);
-        return no_room(in);
-    }
-    return alone(in, DISPATCH_TAKEN);
-}
-
-static enum dispatch dispatch_op(struct incoming *in)
-{
-    struct session *session = &in->conn->session;
-    switch ((enum session_op)in->info->op) {
-    case OP_MULTI:
-        if (session->in_multi)
-            return answer_error(in, BYTES("ERR MULTI calls can not be nested"));
-        session_multi_begin(session);
-        return answer_ok(in, "OK");
-    case OP_EXEC: return dispatch_exec(in);
-    case OP_DISCARD:
-        if (!session->in_multi)
-            return answer_error(in, BYTES("ERR DISCARD without MULTI"));
-        session_multi_end(session);
-        return answer_ok(in, "OK");
-    case OP_WATCH: return dispatch_watch(in);
-    case OP_UNWATCH:
-        if (session->in_multi) /* in EXEC it has nothing left to do */
-            return queue_command(in);
-        session_unwatch(session);
-        return answer_ok(in, "OK");
-    case OP_QUIT: {
-        const enum dispatch outcome = answer_ok(in, "OK");
-        conn_finish(in->conn);
-        return outcome;
-    }
-    case OP_RESET: {
-        const enum dispatch outcome = barrier(in);
-        if (outcome != DISPATCH_TAKEN)
-            return outcome;
-        conn_forget_listening(in->conn);
-        session_reset(session);
-        return answer_ok(in, "RESET");
-    }
-    case OP_NONE: break;
-    }
-    panic("no such session operation");
 }
 
 /* --- one request ------------------------------------------------------------------------------ */
@@ -486,13 +304,13 @@ static bool is_permitted(struct incoming *in, const struct command *command,
         return false;
     }
     if (judged == JUDGED_UNSURE) {
-        *outcome = reject_text(in, refusal_judge(in->conn->server));
+        *outcome = dispatch_reject(in, refusal_judge(in->conn->server));
         return false;
     }
     if (!is_refused)
         return true;
     if (dispatch_needs_auth(in->conn) && !(command->flags & CMD_NO_AUTH)) {
-        *outcome = reject_text(in, "NOAUTH Authentication required.");
+        *outcome = dispatch_reject(in, "NOAUTH Authentication required.");
         return false;
     }
     struct buf text = {0};
@@ -567,22 +385,22 @@ static bool admit(struct incoming *in, enum dispatch *outcome)
         return false;
     }
     if (in->info->is_debug && !may_debug(in->conn)) {
-        *outcome = reject_text(in, "ERR DEBUG command not allowed. If the enable-debug-command "
-                                   "option is set to \"local\", you can run it from a local "
-                                   "connection, otherwise you need to set this option in the "
-                                   "configuration file, and then restart the server.");
+        *outcome = dispatch_reject(in, "ERR DEBUG command not allowed. If the enable-debug-command "
+                                       "option is set to \"local\", you can run it from a local "
+                                       "connection, otherwise you need to set this option in the "
+                                       "configuration file, and then restart the server.");
         return false;
     }
     if (!is_permitted(in, in->command, outcome))
         return false;
     char refusal[SUBSCRIBER_REFUSAL_SIZE];
     if (subscriber_refusal(in->conn, in->info->name, refusal)) {
-        *outcome = reject_text(in, refusal);
+        *outcome = dispatch_reject(in, refusal);
         return false;
     }
     const char *const why_not = state_refusal(s, in->command);
     if (why_not != NULL) {
-        *outcome = reject_text(in, why_not);
+        *outcome = dispatch_reject(in, why_not);
         return false;
     }
     return true;
@@ -634,7 +452,7 @@ static enum dispatch dispatch_script(struct incoming *in)
     struct conn *c = in->conn;
     struct server *s = c->server;
     struct machine *m = shard_machine(s->shard);
-    struct request request = plain_request(in, c->session.db);
+    struct request request = dispatch_as_request(in, c->session.db);
     const enum script_way way = machine_script_way(m, in->command, &request);
     if (way != SCRIPT_TO_LOG && c->writes_in_flight > 0)
         return DISPATCH_LATER; /* it must see them, and may have to follow them */
@@ -646,11 +464,11 @@ static enum dispatch dispatch_script(struct incoming *in)
     pubsub_add_audience(s, in->command, &request);
     if (way == SCRIPT_TO_LOG) {
         if (refusal_lacks_space(s, CMD_WRITE | CMD_DENY_OOM))
-            return reject_text(in, refusal_space(s));
+            return dispatch_reject(in, refusal_space(s));
         machine_script_shorten(m, &request, &s->arena);
         return dispatch_write(in, &request);
     }
-    return route_request(in, &request, route_read);
+    return dispatch_route(in, &request, route_read);
 }
 
 const char *dispatch_moves(struct slot *slot)
@@ -664,19 +482,19 @@ static enum dispatch dispatch_plain(struct incoming *in)
 {
     const uint32_t flags = in->command->flags;
     if (flags & (CMD_NOT_YET | CMD_PURE))
-        return answer_now(in);
+        return dispatch_now(in);
     if (runs_here(in, in->command)) {
         if (in->info->local != NULL && in->info->local->at_once)
-            return answer_now(in);
-        const enum dispatch outcome = barrier(in);
-        return outcome == DISPATCH_TAKEN ? alone(in, answer_now(in)) : outcome;
+            return dispatch_now(in);
+        const enum dispatch outcome = dispatch_barrier(in);
+        return outcome == DISPATCH_TAKEN ? dispatch_alone(in, dispatch_now(in)) : outcome;
     }
     if (flags & CMD_TRY_READ)
         return dispatch_script(in);
-    struct request request = plain_request(in, in->conn->session.db);
+    struct request request = dispatch_as_request(in, in->conn->session.db);
     const bool is_barrier = (flags & (CMD_BARRIER | CMD_BLOCKING)) != 0;
     if (is_barrier) {
-        const enum dispatch outcome = barrier(in);
+        const enum dispatch outcome = dispatch_barrier(in);
         if (outcome != DISPATCH_TAKEN)
             return outcome;
     }
@@ -689,7 +507,7 @@ static enum dispatch dispatch_plain(struct incoming *in)
         outcome = dispatch_read(in, &request);
     else
         outcome = dispatch_write(in, &request);
-    return is_barrier ? alone(in, outcome) : outcome;
+    return is_barrier ? dispatch_alone(in, outcome) : outcome;
 }
 
 /* While a script takes long: EXEC ends its transaction with the reason. */
@@ -698,11 +516,11 @@ static enum dispatch refuse_busy(struct incoming *in)
     const struct server *s = in->conn->server;
     struct session *session = &in->conn->session;
     if (in->info->op != OP_EXEC || !session->in_multi)
-        return reject_text(in, busy_text(s));
+        return dispatch_reject(in, busy_text(s));
     struct buf text = {0};
     buf_printf(&text, "EXECABORT Transaction discarded because of: %s", busy_text(s));
     session_multi_end(session);
-    const enum dispatch outcome = answer_error(in, buf_bytes(&text));
+    const enum dispatch outcome = dispatch_error(in, buf_bytes(&text));
     buf_clear(&text);
     return outcome;
 }
@@ -762,7 +580,7 @@ static enum dispatch dispatch_follower(struct incoming *in)
     if (route_write(slot, &request))
         return DISPATCH_TAKEN;
     slot_pop(slot);
-    return no_room(in);
+    return dispatch_no_room(in);
 }
 
 enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
@@ -784,13 +602,13 @@ enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
         return outcome;
     if (s->busy.script != NULL && !(in.command->flags & CMD_ALLOW_BUSY))
         return refuse_busy(&in);
-    if (pause_holds(c, s->pause == PAUSE_NONE ? 0 : flags_of(&in)))
+    if (pause_holds(c, s->pause == PAUSE_NONE ? 0 : dispatch_flags(&in)))
         return DISPATCH_LATER;
     hide_secrets(&in);
     if (in.info->op != OP_NONE)
-        outcome = dispatch_op(&in);
+        outcome = multi_operation(&in);
     else if (c->session.in_multi)
-        outcome = queue_command(&in);
+        outcome = multi_queue(&in);
     else
         outcome = dispatch_plain(&in);
     if (outcome == DISPATCH_TAKEN)
@@ -803,84 +621,4 @@ enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
 void dispatch_end(struct conn *c)
 {
     release_holds(c, route_read);
-}
-
-/* --- afterwards ------------------------------------------------------------------------------- */
-
-static struct slowlog_phases phases_now(const struct server *s)
-{
-    struct shard_times t;
-    if (!shard_times(s->shard, &t))
-        return (struct slowlog_phases){0};
-    const uint64_t persisted_us = node_persisted_us(s->node, t.index);
-    return (struct slowlog_phases){
-        .index = t.index,
-        .queue_us = t.mailed_us - MIN(t.mailed_us, t.since_us),
-        .replicate_us = t.committed_us - MIN(t.committed_us, t.mailed_us),
-        .persist_us = persisted_us - MIN(persisted_us, t.mailed_us),
-    };
-}
-
-/* It took as long as one of the two wants to know. */
-static void note_slow(const struct conn *c, const struct command_info *info, uint64_t ticks,
-                      struct bytes words)
-{
-    struct server *s = c->server;
-    const uint64_t took_us = ticks_to_us(ticks);
-    server_note_latency(s, info->command->flags & CMD_FAST ? LATENCY_FAST_COMMAND : LATENCY_COMMAND,
-                        took_us);
-    const int64_t slow_us = s->config.slowlog_log_slower_than;
-    if (info->command->flags & CMD_SKIP_SLOWLOG || slow_us < 0 || took_us < (uint64_t)slow_us ||
-        s->config.slowlog_max_len == 0)
-        return;
-    const struct slowlog_event event = {s->now_ms / 1000, took_us, phases_now(s), words,
-                                        c->address, c->session.name};
-    slowlog_add(&s->command_logs[COMMAND_LOG_SLOW], &event, (uint64_t)s->config.slowlog_max_len);
-}
-
-void dispatch_account(struct slot *slot, const struct reply *reply)
-{
-    struct stats *stats = &slot->conn->server->stats;
-    const uint64_t ticks = ticks_now() - slot->begun;
-    stats->commands++;
-    slot->conn->commands++;
-    command_info_called(slot->info, ticks, slot->conn->server->config.latency_tracking);
-    if (reply->errors > 0) {
-        slot->info->failed++;
-        const char *code = reply->is_scripts_code ? stats_script_code(stats, reply->error_code)
-                                                  : reply->error_code;
-        stats_count_errors(stats, code, reply->errors - reply->errors_counted);
-    }
-    command_log_note(slot, reply, ticks);
-    if (ticks >= slot->conn->server->slow_ticks)
-        note_slow(slot->conn, slot->info, ticks, buf_bytes(&slot->words));
-}
-
-void dispatch_begin_parts(const struct slot *slot)
-{
-    struct server *s = slot->conn->server;
-    s->part_begun = slot->begun;
-    s->part_errors = 0;
-    s->part_from = slot->reply_from;
-}
-
-void dispatch_account_part(struct server *s, const struct exec *x)
-{
-    struct command_info *info = commands_info_of(s->commands, x->command);
-    const uint64_t now = ticks_now(), ticks = now - s->part_begun;
-    s->stats.commands++;
-    command_info_called(info, ticks, s->config.latency_tracking);
-    info->failed += x->reply.errors > s->part_errors;
-    if (ticks >= s->slow_ticks) {
-        struct buf words = {0};
-        const struct bytes *args = info->has_secret
-                                       ? secrets_shown(&s->arena, x->args, x->arg_count) : x->args;
-        command_log_words(s, &words, args, x->arg_count);
-        note_slow(x->client, info, ticks, buf_bytes(&words));
-        buf_clear(&words);
-    }
-    command_log_note_part(s, x, s->part_from, ticks);
-    s->part_from = x->reply.out == NULL ? 0 : x->reply.out->size;
-    s->part_begun = now;
-    s->part_errors = x->reply.errors;
 }

@@ -1,0 +1,158 @@
+/* forward.c -- the origin's side of a proposal (ARCHITECTURE §3.1 steps 4 and 5).
+ *
+ *   origin   keeps each batch of its shard while its term lasts and it is unsettled; takes it to
+ *            the leader, itself or by PROPOSE(term, boot, previous, number, block)
+ *   leader   per origin, for its own term only: (boot, last number taken). Takes a batch that
+ *            follows that one, drops copies, answers all else by PROPOSE_FROM(term, last, busy)
+ *
+ * A batch may be appended in one term alone, the one it carries; so two leaders can never both
+ * append it, and previous = last taken keeps an origin's batches in order without gaps. */
+
+#include "node/consensus_internal.h"
+
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "base/panic.h"
+
+#define RESEND_ELECTIONS 2 /* election timeouts without one of our batches settled */
+
+static void own_batch_free(struct own_batch *b)
+{
+    queue_remove(&b->node);
+    block_unref(b->block);
+    free(b);
+}
+
+void forward_close(struct consensus *c)
+{
+    struct queue_node *first;
+    while ((first = queue_first(&c->batches)) != NULL)
+        own_batch_free(container_of(first, struct own_batch, node));
+}
+
+void forward_mail(struct consensus *c, const struct consensus_mail *mail)
+{
+    CHECK(mail->block != NULL);
+    if (c->raft == NULL || mail->term < c->term) {
+        block_unref(mail->block); /* its term is over: the shard will see that, and seal it anew */
+        return;
+    }
+    if (mail->term != c->batches_term) {
+        forward_close(c);
+        c->batches_term = mail->term;
+        c->batches_last = 0;
+    }
+    CHECK(mail->batch > c->batches_last); /* the shard numbers and mails them in order */
+    if (queue_is_empty(&c->batches))
+        c->batches_moved_us = c->now_us;
+    struct own_batch *b = xcalloc(1, sizeof(*b));
+    b->number = mail->batch;
+    b->previous = c->batches_last;
+    b->term = mail->term;
+    b->count = mail->count;
+    b->block = mail->block;
+    c->batches_last = mail->batch;
+    queue_push_back(&c->batches, &b->node);
+}
+
+void forward_settled(struct consensus *c, uint64_t number)
+{
+    struct queue_node *first;
+    while ((first = queue_first(&c->batches)) != NULL) {
+        struct own_batch *b = container_of(first, struct own_batch, node);
+        if (b->number > number)
+            return;
+        own_batch_free(b);
+        c->batches_moved_us = c->now_us;
+    }
+}
+
+static void unsent_behind(struct consensus *c, uint64_t last)
+{
+    for (struct queue_node *at = queue_first(&c->batches); at != NULL;
+         at = queue_next(&c->batches, at)) {
+        struct own_batch *b = container_of(at, struct own_batch, node);
+        if (b->number > last)
+            b->sent = false;
+    }
+}
+
+void forward_resend(struct consensus *c)
+{
+    c->batches_wait = false;
+    c->batches_moved_us = c->now_us;
+    unsent_behind(c, 0);
+}
+
+void forward_from(struct consensus *c, const struct wire_propose_from *from)
+{
+    if (from->term != c->batches_term || from->term != c->term || from->boot != c->boot)
+        return;
+    unsent_behind(c, from->last);
+    c->batches_wait = from->busy;
+}
+
+static void send_batch(struct consensus *c, const struct wire_propose *p)
+{
+    buf_reset(&c->out);
+    wire_encode_propose(&c->out, p);
+    const struct bytes parts[] = {buf_bytes(&c->out), p->block};
+    peers_send_frame(c, c->leader, CHANNEL_DATA, parts, ARRAY_COUNT(parts));
+}
+
+/* Whether the next may follow. */
+static bool batch_go(struct consensus *c, struct own_batch *b)
+{
+    const struct wire_propose p = {b->term,   c->boot,  b->previous,
+                                   b->number, b->count, block_bytes(b->block)};
+    if (c->leader != c->identity.node_id) {
+        send_batch(c, &p);
+        b->sent = true;
+        return true;
+    }
+    uint64_t last;
+    switch (accept_batch(c, c->identity.node_id, &p, &last)) {
+    case BATCH_TAKEN:
+    case BATCH_COPY:
+        b->sent = true;
+        return true;
+    case BATCH_REFUSED: /* An earlier one was not taken, for all that we know: again from there. */
+        unsent_behind(c, last);
+        c->batches_wait = true;
+        return false;
+    case BATCH_BUSY:
+        c->batches_wait = true;
+        return false;
+    }
+    return false;
+}
+
+/* Nothing was settled for long: a frame was lost although the connection held, or all is slow. The
+ * newest goes again: if one before it is missing, the leader says from where on (forward_from), and
+ * if none is, one copy is all that a slow cluster has to bear. */
+static void ask_for_gaps(struct consensus *c)
+{
+    c->batches_moved_us = c->now_us;
+    container_of(queue_last(&c->batches), struct own_batch, node)->sent = false;
+}
+
+void forward_turn(struct consensus *c)
+{
+    if (queue_is_empty(&c->batches) || c->batches_term > c->term)
+        return;
+    if (c->batches_term < c->term) {
+        forward_close(c);
+        return;
+    }
+    if (c->leader == 0 || c->batches_wait)
+        return;
+    if (c->now_us - c->batches_moved_us > RESEND_ELECTIONS * election_us(c))
+        ask_for_gaps(c);
+    for (struct queue_node *at = queue_first(&c->batches); at != NULL;
+         at = queue_next(&c->batches, at)) {
+        struct own_batch *b = container_of(at, struct own_batch, node);
+        if (!b->sent && !batch_go(c, b))
+            return;
+    }
+}

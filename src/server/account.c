@@ -1,0 +1,84 @@
+/* account.c -- statistics and the slow log, after a command has replied. */
+
+#include "server/dispatch.h"
+
+#include "command/secrets.h"
+#include "server/node.h"
+
+static struct slowlog_phases phases_now(const struct server *s)
+{
+    struct shard_times t;
+    if (!shard_times(s->shard, &t))
+        return (struct slowlog_phases){0};
+    const uint64_t persisted_us = node_persisted_us(s->node, t.index);
+    return (struct slowlog_phases){
+        .index = t.index,
+        .queue_us = t.mailed_us - MIN(t.mailed_us, t.since_us),
+        .replicate_us = t.committed_us - MIN(t.committed_us, t.mailed_us),
+        .persist_us = persisted_us - MIN(persisted_us, t.mailed_us),
+    };
+}
+
+/* It took as long as one of the two wants to know. */
+static void note_slow(const struct conn *c, const struct command_info *info, uint64_t ticks,
+                      struct bytes words)
+{
+    struct server *s = c->server;
+    const uint64_t took_us = ticks_to_us(ticks);
+    server_note_latency(s, info->command->flags & CMD_FAST ? LATENCY_FAST_COMMAND : LATENCY_COMMAND,
+                        took_us);
+    const int64_t slow_us = s->config.slowlog_log_slower_than;
+    if (info->command->flags & CMD_SKIP_SLOWLOG || slow_us < 0 || took_us < (uint64_t)slow_us ||
+        s->config.slowlog_max_len == 0)
+        return;
+    const struct slowlog_event event = {s->now_ms / 1000, took_us,        phases_now(s), words,
+                                        c->address,       c->session.name};
+    slowlog_add(&s->command_logs[COMMAND_LOG_SLOW], &event, (uint64_t)s->config.slowlog_max_len);
+}
+
+void dispatch_account(struct slot *slot, const struct reply *reply)
+{
+    struct stats *stats = &slot->conn->server->stats;
+    const uint64_t ticks = ticks_now() - slot->begun;
+    stats->commands++;
+    slot->conn->commands++;
+    command_info_called(slot->info, ticks, slot->conn->server->config.latency_tracking);
+    if (reply->errors > 0) {
+        slot->info->failed++;
+        const char *code = reply->is_scripts_code ? stats_script_code(stats, reply->error_code)
+                                                  : reply->error_code;
+        stats_count_errors(stats, code, reply->errors - reply->errors_counted);
+    }
+    command_log_note(slot, reply, ticks);
+    if (ticks >= slot->conn->server->slow_ticks)
+        note_slow(slot->conn, slot->info, ticks, buf_bytes(&slot->words));
+}
+
+void dispatch_begin_parts(const struct slot *slot)
+{
+    struct server *s = slot->conn->server;
+    s->part_begun = slot->begun;
+    s->part_errors = 0;
+    s->part_from = slot->reply_from;
+}
+
+void dispatch_account_part(struct server *s, const struct exec *x)
+{
+    struct command_info *info = commands_info_of(s->commands, x->command);
+    const uint64_t now = ticks_now(), ticks = now - s->part_begun;
+    s->stats.commands++;
+    command_info_called(info, ticks, s->config.latency_tracking);
+    info->failed += x->reply.errors > s->part_errors;
+    if (ticks >= s->slow_ticks) {
+        struct buf words = {0};
+        const struct bytes *args =
+            info->has_secret ? secrets_shown(&s->arena, x->args, x->arg_count) : x->args;
+        command_log_words(s, &words, args, x->arg_count);
+        note_slow(x->client, info, ticks, buf_bytes(&words));
+        buf_clear(&words);
+    }
+    command_log_note_part(s, x, s->part_from, ticks);
+    s->part_from = x->reply.out == NULL ? 0 : x->reply.out->size;
+    s->part_begun = now;
+    s->part_errors = x->reply.errors;
+}

@@ -1,0 +1,173 @@
+/* multi.c -- MULTI, EXEC, WATCH, and the other commands that change a session. */
+
+#include "server/dispatch_internal.h"
+
+#include "base/panic.h"
+#include "server/local.h"
+#include "server/refusal.h"
+
+/* Then Redis queues nothing any more, be it a read: a queue takes memory too. */
+static bool is_out_of_memory(const struct server *s)
+{
+    return settings_are_full(s->settings, shard_keyspace(s->shard));
+}
+
+enum dispatch multi_queue(struct incoming *in)
+{
+    struct session *session = &in->conn->session;
+    if (in->command->flags & CMD_NO_MULTI)
+        return dispatch_reject(in, "ERR Command not allowed inside a transaction");
+    if (in->command->flags & CMD_NOT_YET) {
+        session->has_failed = true;
+        return dispatch_now(in);
+    }
+    if (is_out_of_memory(in->conn->server))
+        return dispatch_reject(in, "OOM command not allowed when used memory > 'maxmemory'.");
+    struct request request = dispatch_as_request(in, session->multi_db);
+    pubsub_add_audience(in->conn->server, in->command, &request);
+    const bool has_room = session_multi_has_room(session, &request);
+    if (has_room && (request.flags & REQUEST_LOCAL) && in->info->has_secret)
+        request.args = session_withhold(session, &in->conn->server->arena, &request);
+    if (has_room)
+        session_multi_add(session, &request, dispatch_flags(in));
+    else
+        return dispatch_reject(in,
+                               "ERR a transaction may have 1048576 commands that take 1 GiB, not "
+                               "more; it is discarded");
+    int64_t db;
+    if (strcmp(in->info->name, "select") == 0 && bytes_to_int64(in->parsed[1], &db) && db >= 0 &&
+        (uint64_t)db < in->conn->server->settings->databases)
+        session->multi_db = (uint32_t)db;
+    struct slot *slot = dispatch_slot(in);
+    struct exec x;
+    dispatch_begin_reply(&x, slot, in);
+    reply_simple(&x, "QUEUED");
+    slot_complete(slot); /* and no account of it: EXEC calls it */
+    return DISPATCH_TAKEN;
+}
+
+/* Ends the transaction with an empty array or, is_nil, without having run it. */
+static enum dispatch exec_nothing(struct incoming *in, bool is_nil)
+{
+    session_multi_end(&in->conn->session);
+    struct slot *slot = dispatch_slot(in);
+    struct exec x;
+    dispatch_begin_reply(&x, slot, in);
+    if (is_nil)
+        reply_null_array(&x);
+    else
+        reply_array(&x, 0);
+    dispatch_account(slot, &x.reply);
+    slot_complete(slot);
+    return DISPATCH_TAKEN;
+}
+
+/* A watched key was absent, and something has happened to it since (key_changes.h). */
+static bool has_missed_change(const struct conn *c)
+{
+    const struct session *session = &c->session;
+    for (uint32_t i = 0; i < session->watch_count; i++) {
+        const struct watch *w = &session->watches[i];
+        if (w->stamp == 0 &&
+            key_changes_since(&c->server->key_changes, w->selected, w->key, w->seen))
+            return true;
+    }
+    return false;
+}
+
+static enum dispatch dispatch_exec(struct incoming *in)
+{
+    struct session *session = &in->conn->session;
+    if (!session->in_multi)
+        return dispatch_error(in, BYTES("ERR EXEC without MULTI"));
+    if (session->has_failed) {
+        session_multi_end(session);
+        return dispatch_error(in,
+                              BYTES("EXECABORT Transaction discarded because of previous errors."));
+    }
+    if (refusal_lacks_space(in->conn->server, session->flags_any)) {
+        session_multi_end(session);
+        return dispatch_error(in, bytes_from_string(refusal_space_exec(in->conn->server)));
+    }
+    if (session->queue_count == 0 && session->watch_count == 0)
+        return exec_nothing(in, false);
+    if (refusal_room(in->conn->server) != NULL) {
+        session_multi_end(session);
+        return dispatch_error(in, bytes_from_string(refusal_room(in->conn->server)));
+    }
+    struct request request;
+    session_exec_request(session, &in->conn->server->arena, &request);
+    const bool is_barrier = session->watch_count > 0 || session->flags_any & CMD_LOCAL;
+    enum dispatch outcome = is_barrier ? dispatch_barrier(in) : DISPATCH_TAKEN;
+    if (outcome != DISPATCH_TAKEN)
+        return outcome;
+    if (has_missed_change(in->conn)) /* all earlier replies of the connection are made: a barrier */
+        return exec_nothing(in, true);
+    if (session->only_reads && session->watch_count == 0 && in->conn->writes_in_flight == 0)
+        outcome = dispatch_route(in, &request, route_read);
+    else
+        outcome = dispatch_write(in, &request);
+    if (is_barrier)
+        outcome = dispatch_alone(in, outcome);
+    if (outcome == DISPATCH_TAKEN)
+        session_multi_end(session);
+    return outcome;
+}
+
+static enum dispatch dispatch_watch(struct incoming *in)
+{
+    if (in->conn->session.in_multi)
+        return dispatch_error(in, BYTES("ERR WATCH inside MULTI is not allowed"));
+    const enum dispatch outcome = dispatch_barrier(in);
+    if (outcome != DISPATCH_TAKEN)
+        return outcome;
+    struct slot *slot = dispatch_slot(in);
+    slot->kind = SLOT_WATCH;
+    if (!route_watch(slot, in->parsed, in->arg_count)) {
+        slot_pop(slot);
+        return dispatch_no_room(in);
+    }
+    return dispatch_alone(in, DISPATCH_TAKEN);
+}
+
+enum dispatch multi_operation(struct incoming *in)
+{
+    struct session *session = &in->conn->session;
+    switch ((enum session_op)in->info->op) {
+    case OP_MULTI:
+        if (session->in_multi)
+            return dispatch_error(in, BYTES("ERR MULTI calls can not be nested"));
+        session_multi_begin(session);
+        return dispatch_ok(in, "OK");
+    case OP_EXEC:
+        return dispatch_exec(in);
+    case OP_DISCARD:
+        if (!session->in_multi)
+            return dispatch_error(in, BYTES("ERR DISCARD without MULTI"));
+        session_multi_end(session);
+        return dispatch_ok(in, "OK");
+    case OP_WATCH:
+        return dispatch_watch(in);
+    case OP_UNWATCH:
+        if (session->in_multi) /* in EXEC it has nothing left to do */
+            return multi_queue(in);
+        session_unwatch(session);
+        return dispatch_ok(in, "OK");
+    case OP_QUIT: {
+        const enum dispatch outcome = dispatch_ok(in, "OK");
+        conn_finish(in->conn);
+        return outcome;
+    }
+    case OP_RESET: {
+        const enum dispatch outcome = dispatch_barrier(in);
+        if (outcome != DISPATCH_TAKEN)
+            return outcome;
+        conn_forget_listening(in->conn);
+        session_reset(session);
+        return dispatch_ok(in, "RESET");
+    }
+    case OP_NONE:
+        break;
+    }
+    panic("no such session operation");
+}
