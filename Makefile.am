@@ -37,8 +37,8 @@ include src/command/module.mk
 include src/machine/module.mk
 include src/node/module.mk
 include src/raft/module.mk
-include src/server/peer.mk
-include src/server/tls.mk
+include src/runtime/peer.mk
+include src/runtime/tls.mk
 include src/server/module.mk
 include src/admin/module.mk
 include src/check/module.mk

@@ -75,7 +75,7 @@ for reader_count in size_t int none; do
       _Static_assert(_Generic(f.createArray, create: 1, default: 0), "another type");]])], [break])
 done
 AC_MSG_RESULT([$reader_count])
-AS_IF([test $reader_count = none], [AC_MSG_ERROR([src/server/peer.c does not know this hiredis])])
+AS_IF([test $reader_count = none], [AC_MSG_ERROR([src/runtime/peer.c does not know this hiredis])])
 AC_DEFINE_UNQUOTED([HIREDIS_COUNT], [$reader_count], [The type in which hiredis counts elements.])
 
 AC_MSG_CHECKING([for the arguments of rocksdb_enable_file_deletions])

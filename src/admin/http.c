@@ -17,8 +17,8 @@
 #include "base/log.h"
 #include "base/panic.h"
 #include "base/thread.h"
+#include "runtime/loop.h"
 #include "server/listen.h"
-#include "server/loop.h"
 #include "server/node.h"
 
 #ifndef DASHBOARD_DIR

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/panic.h"
-#include "server/chaos.h"
+#include "runtime/chaos.h"
 #include "server/node.h"
 
 #define SLOW_MS_MAX 5000

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/panic.h"
 #include "resp/resp_skip.h"
-#include "server/loop.h"
+#include "runtime/loop.h"
 #include "server/steps.h"
 
 #define REPLY_MAX ((size_t)4 << 20) /* bytes; as JSON some times as much */

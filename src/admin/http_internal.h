@@ -19,9 +19,9 @@
 #include "base/mailbox.h"
 #include "base/queue.h"
 #include "node/log_describe.h"
+#include "runtime/listen_rest.h"
 #include "server/confirm.h"
 #include "server/listen.h"
-#include "server/listen_rest.h"
 #include "server/server.h"
 
 #define HTTP_HEADERS_MAX 8192              /* bytes, with the request line */

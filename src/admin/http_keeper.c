@@ -7,7 +7,7 @@
 #include <sys/un.h>
 #include "admin/http_internal.h"
 #include "base/panic.h"
-#include "server/loop.h"
+#include "runtime/loop.h"
 
 #define ORDERS_MAX 16   /* under way */
 #define KEEPER_MAX_S 40 /* a node that starts is waited for, after other orders */

@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/histogram.h"
 #include "base/panic.h"
-#include "server/chaos.h"
+#include "runtime/chaos.h"
 #include "server/http_book.h"
 #include "server/node.h"
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include "admin/http_internal.h"
 #include "base/panic.h"
-#include "server/loop.h"
+#include "runtime/loop.h"
 
 #define READY_MAX_MS 1000
 

@@ -10,7 +10,7 @@
 #include <sys/resource.h>
 #include "admin/info.h"
 #include "base/histogram.h"
-#include "server/log_writer.h"
+#include "runtime/log_writer.h"
 #include "server/node.h"
 #include "server/server.h"
 #include "server/tls_reload.h"

@@ -1,8 +1,8 @@
 #include "server/certificate_login.h"
 
 #include "base/log.h"
+#include "runtime/certificates.h"
 #include "server/acl.h"
-#include "server/certificates.h"
 #include "server/route.h"
 #include "server/server.h"
 

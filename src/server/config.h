@@ -14,7 +14,7 @@
 #define SERVER_CONFIG_H
 
 #include "base/buf.h"
-#include "server/certificates.h"
+#include "runtime/certificates.h"
 
 enum config_kind {
     CONFIG_BOOL,   /* bool */

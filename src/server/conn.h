@@ -21,10 +21,10 @@
 #include "base/queue.h"
 #include "node/shard.h"
 #include "resp/resp_read.h"
+#include "runtime/stream.h"
 #include "server/confirm.h"
 #include "server/pubsub.h"
 #include "server/session.h"
-#include "server/stream.h"
 #include "server/tracking.h"
 
 #define CONN_SLOTS_MAX 1024                   /* requests in flight of one connection */

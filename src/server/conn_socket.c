@@ -13,8 +13,8 @@
 #include <time.h>
 
 #include "base/panic.h"
+#include "runtime/loop.h"
 #include "server/io_threads.h"
-#include "server/loop.h"
 #include "server/server.h"
 
 /* What is left of the data loop's load when others read and write; with a reserve, so that

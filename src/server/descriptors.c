@@ -5,7 +5,7 @@
 #include <sys/resource.h>
 
 #include "base/bytes.h"
-#include "server/peer.h"
+#include "runtime/peer.h"
 
 #define OWN_FILES 192     /* logs, loops, listeners, threads, files that are written or looked at */
 #define RESERVE (PEER_SOCKETS_MAX + OWN_FILES)

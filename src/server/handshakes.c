@@ -20,12 +20,12 @@
 #include "base/panic.h"
 #include "base/queue.h"
 #include "base/thread.h"
-#include "server/certificates.h"
+#include "runtime/certificates.h"
+#include "runtime/listen_rest.h"
+#include "runtime/loop.h"
 #include "server/complaints.h"
 #include "server/config.h"
 #include "server/listen.h"
-#include "server/listen_rest.h"
-#include "server/loop.h"
 
 #define LIMIT_US UINT64_C(10000000)        /* of a handshake */
 #define LIMIT_SILENT_US UINT64_C(3000000)  /* to say anything, when more than half are under way */

@@ -9,7 +9,7 @@
 #define SERVER_HANDSHAKES_H
 
 #include "base/status.h"
-#include "server/stream.h"
+#include "runtime/stream.h"
 
 #define HANDSHAKES_MAX 1024 /* at once; further clients wait in the system's queue */
 

@@ -25,7 +25,7 @@
 #include "base/panic.h"
 #include "base/queue.h"
 #include "base/thread.h"
-#include "server/loop.h"
+#include "runtime/loop.h"
 
 #define EVENTS_MAX 128
 #define BUFFER_KEPT 1024   /* bytes that an idle link keeps each way */

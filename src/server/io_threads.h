@@ -21,7 +21,7 @@
 #define SERVER_IO_THREADS_H
 
 #include "base/bytes.h"
-#include "server/stream.h"
+#include "runtime/stream.h"
 
 #define LINK_BYTES_MAX ((size_t)64 * 1024)
 #define IO_THREADS_MAX 127 /* beside the data loop */

@@ -11,11 +11,11 @@
 #include <event2/event_struct.h>
 #include "base/log.h"
 #include "base/panic.h"
+#include "runtime/listen_rest.h"
+#include "runtime/loop.h"
 #include "server/certificate_login.h"
 #include "server/handshakes.h"
 #include "server/listen.h"
-#include "server/listen_rest.h"
-#include "server/loop.h"
 #include "server/server.h"
 
 #define ACCEPTS_PER_TURN 128 /* of one socket, so that those who are in have their turn */

@@ -10,10 +10,10 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "machine/machine.h"
+#include "runtime/loop.h"
 #include "server/conn.h"
 #include "server/dispatch.h"
 #include "server/listener.h"
-#include "server/loop.h"
 
 #define LOOK_US 1000 /* between two looks at the sockets */
 

@@ -21,17 +21,17 @@
 #include "kv/state_store.h"
 #include "node/consensus.h"
 #include "node/lease.h"
-#include "server/chaos.h"
+#include "runtime/chaos.h"
+#include "runtime/log_writer.h"
+#include "runtime/loop.h"
+#include "runtime/peer.h"
+#include "runtime/stand_in.h"
+#include "runtime/workers.h"
 #include "server/config.h"
-#include "server/log_writer.h"
-#include "server/loop.h"
-#include "server/peer.h"
 #include "server/raft_trace_file.h"
 #include "server/server.h"
 #include "server/token.h"
 #include "server/sights.h"
-#include "server/stand_in.h"
-#include "server/workers.h"
 
 /* Blocks of the state's files: filters, indexes (3 MiB for a million keys), what walks read. What
  * is read by key stays as rows, which take less. */

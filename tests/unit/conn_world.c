@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/panic.h"
-#include "server/loop.h"
+#include "runtime/loop.h"
 
 struct conn *connect_one(struct server *s, int *client)
 {

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "node/consensus.h"
-#include "server/peer.h"
+#include "runtime/peer.h"
 
 struct consensus {
     unsigned up[2], broken[2], refused[2];

@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 
 #include "conn_world.h"
-#include "server/loop.h"
+#include "runtime/loop.h"
 
 #define PAIRS 100
 

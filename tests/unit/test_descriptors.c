@@ -1,8 +1,8 @@
 /* test_descriptors.c -- how file descriptors are shared out. */
 
 #include "test.h"
+#include "runtime/peer.h"
 #include "server/descriptors.h"
-#include "server/peer.h"
 
 #define MAXCLIENTS 10000
 

@@ -7,8 +7,8 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "runtime/loop.h"
 #include "server/io_threads.h"
-#include "server/loop.h"
 
 #define LONG_US 10000000 /* for what must happen, on a busy machine, too */
 

@@ -12,7 +12,7 @@
 #include "kv/kv_mem.h"
 #include "kv/log_store.h"
 #include "node/mail.h"
-#include "server/log_writer.h"
+#include "runtime/log_writer.h"
 
 #define WRITES 60
 

@@ -15,7 +15,7 @@
 #include "base/panic.h"
 #include "node/block.h"
 #include "peer_world.h"
-#include "server/peer_hello.h"
+#include "runtime/peer_hello.h"
 
 /* --- between nodes ---------------------------------------------------------------------------- */
 

@@ -6,7 +6,7 @@
 #include <netinet/tcp.h>
 #include <unistd.h>
 
-#include "server/peer_socket.h"
+#include "runtime/peer_socket.h"
 
 static int option(int fd, int name)
 {

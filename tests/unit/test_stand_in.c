@@ -5,8 +5,8 @@
 #include <stdatomic.h>
 
 #include "base/clock.h"
-#include "server/loop.h"
-#include "server/stand_in.h"
+#include "runtime/loop.h"
+#include "runtime/stand_in.h"
 
 #define TURN_US 1000
 #define AWAY_US 200000

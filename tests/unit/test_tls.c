@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "server/stream.h"
+#include "runtime/stream.h"
 #include "tls_world.h"
 
 #define LARGE 3000000

@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
-#include "server/workers.h"
+#include "runtime/workers.h"
 
 #define JOBS 100
 

@@ -3,7 +3,7 @@
 #ifndef TEST_TLS_WORLD_H
 #define TEST_TLS_WORLD_H
 
-#include "server/certificates.h"
+#include "runtime/certificates.h"
 
 struct tls_world {
     char dir[64];

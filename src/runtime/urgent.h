@@ -1,0 +1,17 @@
+/* urgent.h -- threads that a whole cluster waits for go before others. */
+
+#ifndef RUNTIME_URGENT_H
+#define RUNTIME_URGENT_H
+
+/* Nine and three times the share of a thread with the usual 0. Commands keep that: with a higher
+ * one a leader lost its leadership under large pipelines. */
+#define CONSENSUS_NICE (-10)
+#define LOG_NICE (-5)
+
+/* The calling thread goes before others from now on, where the system allows it (root,
+ * CAP_SYS_NICE, or an RLIMIT_NICE of 30, which is LimitNICE=-10 of systemd); elsewhere it stays as
+ * it is, and says so in the log at level debug. For threads that need little and are waited for
+ * much: an overloaded node whose heartbeats wait behind its own commands loses its office. */
+void urgent_thread(int nice);
+
+#endif
