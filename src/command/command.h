@@ -98,6 +98,7 @@ struct exec {
     struct reply reply;
     const struct exec_host *host;
     void *host_context;
+    struct machine *machine;         /* that runs it, for its hooks in host; opaque to commands */
     void *client;                    /* whom local() answers; NULL elsewhere than at the origin */
     struct wish *block;             /* block.h; NULL: it may not wait */
     bool in_exec, in_script;

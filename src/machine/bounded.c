@@ -23,22 +23,24 @@ _Static_assert(ROOM_LEVEL == FEATURE_LEVEL_ROOM, "the command layer cannot inclu
 
 static void note_changed(void *context, const struct exec *x, const struct key_change *change)
 {
-    struct machine *m = context;
+    struct machine *m = x->machine;
+    (void)context;
     effects_note_changed(&m->effects, x->args, change);
 }
 
 static void note_flushed(void *context, const struct exec *x, int64_t db)
 {
-    struct machine *m = context;
+    struct machine *m = x->machine;
+    (void)context;
     effects_note_flushed(&m->effects, x->args, db);
 }
 
 static uint64_t note_publish(void *context, const struct exec *x, bool is_shard)
 {
-    struct machine *m = context;
+    struct machine *m = x->machine;
     const struct exec_host *host = &m->options.host->exec;
     effects_note_publish(&m->effects, x);
-    return host->receivers == NULL ? 0 : host->receivers(m->options.exec_context, x, is_shard);
+    return host->receivers == NULL ? 0 : host->receivers(context, x, is_shard);
 }
 
 void bounded_init(struct machine *m)

@@ -34,59 +34,17 @@ static bool means_gone(const struct key_change *change)
 
 static void host_changed(void *context, const struct exec *x, const struct key_change *change)
 {
-    struct machine *m = context;
+    struct machine *m = x->machine;
     if (m->waiters.keys.count > 0)
         waiters_note(&m->waiters, change->db, change->key, means_gone(change));
-    m->options.host->exec.changed(m->options.exec_context, x, change);
+    m->options.host->exec.changed(context, x, change);
 }
 
 static void host_flushed(void *context, const struct exec *x, int64_t db)
 {
-    struct machine *m = context;
+    struct machine *m = x->machine;
     waiters_note_all(&m->waiters, db);
-    m->options.host->exec.flushed(m->options.exec_context, x, db);
-}
-
-static void host_local(void *context, struct exec *x)
-{
-    struct machine *m = context;
-    m->options.host->exec.local(m->options.exec_context, x);
-}
-
-static void host_ran(void *context, const struct exec *x)
-{
-    struct machine *m = context;
-    m->options.host->exec.ran(m->options.exec_context, x);
-}
-
-static void host_refused(void *context, const struct exec *x, const char *code)
-{
-    struct machine *m = context;
-    m->options.host->exec.refused(m->options.exec_context, x, code);
-}
-
-static void host_denied(void *context, const struct exec *x, const struct acl_denial *denial)
-{
-    struct machine *m = context;
-    m->options.host->exec.denied(m->options.exec_context, x, denial);
-}
-
-static bool host_script_poll(void *context, const struct exec *x, bool may_end)
-{
-    struct machine *m = context;
-    return m->options.host->exec.script_poll(m->options.exec_context, x, may_end);
-}
-
-static void host_begins(void *context, const struct exec *x)
-{
-    struct machine *m = context;
-    m->options.host->exec.begins(m->options.exec_context, x);
-}
-
-static uint64_t host_publish(void *context, const struct exec *x, bool is_shard)
-{
-    struct machine *m = context;
-    return m->options.host->exec.publish(m->options.exec_context, x, is_shard);
+    m->options.host->exec.flushed(context, x, db);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -115,17 +73,9 @@ struct machine *machine_new(const struct machine_options *options)
     if (m->options.level_max == 0)
         m->options.level_max = FEATURE_LEVEL_MAX;
     m->keyspace = options->keyspace;
-    m->exec_host = (struct exec_host){
-        .changed = host_changed,
-        .flushed = host_flushed,
-        .local = host_local,
-        .begins = options->host->exec.begins == NULL ? NULL : host_begins,
-        .publish = options->host->exec.publish == NULL ? NULL : host_publish,
-        .ran = options->host->exec.ran == NULL ? NULL : host_ran,
-        .refused = options->host->exec.refused == NULL ? NULL : host_refused,
-        .denied = options->host->exec.denied == NULL ? NULL : host_denied,
-        .script_poll = options->host->exec.script_poll == NULL ? NULL : host_script_poll,
-    };
+    m->exec_host = options->host->exec;
+    m->exec_host.changed = host_changed;
+    m->exec_host.flushed = host_flushed;
     bounded_init(m);
     waiters_init(&m->waiters);
     arena_init(&m->arena);

@@ -20,7 +20,7 @@ struct machine {
     struct prng local_chance; /* of plain reads */
     struct arena arena;       /* dies with each request */
     struct waiters waiters;
-    struct exec_host exec_host; /* what commands see: tells the waiters, then options.host */
+    struct exec_host exec_host; /* options.host's, but changes reach the waiters first */
     struct exec_host bounded_host; /* the same, but what they change goes to effects first */
     struct buf effects;
     struct bytes audience;      /* of the command that runs (audience.h) */

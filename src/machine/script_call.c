@@ -267,6 +267,7 @@ static void fill(struct script_run *run, struct exec *x, struct buf *reply)
         .host = &noting_host,
         .leaves_unused = outer->leaves_unused,
         .host_context = run,
+        .machine = outer->machine,
         .client = outer->client,
         .in_exec = outer->in_exec,
         .in_script = true,
