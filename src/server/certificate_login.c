@@ -47,7 +47,7 @@ void certificate_login_begin(struct conn *c)
     }
     struct slot *slot = slot_push(c, NULL);
     slot->kind = SLOT_CERTIFICATE;
-    c->in_barrier = true;
+    c->state = CONN_ALONE;
     if (route_confirm(slot))
         return;
     slot_pop(slot);

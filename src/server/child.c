@@ -71,7 +71,7 @@ struct conn *child_start(struct server *s, struct child *c, char *argument, cons
 static void close_conn(struct server *s, const struct child *c)
 {
     struct conn *conn = conn_by_id(s, c->conn);
-    if (conn != NULL && !conn->is_dead)
+    if (conn != NULL && conn->state != CONN_CLOSED)
         conn_close(conn, "a process of this node ends");
 }
 

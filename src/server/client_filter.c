@@ -10,7 +10,7 @@ void client_flags(const struct conn *c, char flags[static CLIENT_FLAGS_MAX])
     } all[] = {
         {c->is_monitor, 'O'}, {pubsub_is_subscriber(c), 'P'}, {c->session.in_multi, 'x'},
         {c->is_paused || c->blocked != NULL, 'b'}, {c->tracker.is_on, 't'},
-        {c->tracker.is_broken, 'R'}, {c->tracker.is_bcast, 'B'}, {c->closes, 'c'},
+        {c->tracker.is_broken, 'R'}, {c->tracker.is_bcast, 'B'}, {c->state == CONN_CLOSING, 'c'},
         {c->session.no_evict, 'e'}, {c->session.no_touch, 'T'},
     };
     size_t n = 0;

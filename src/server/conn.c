@@ -92,11 +92,11 @@ static void forget_id(struct conn *c)
 
 void conn_close(struct conn *c, const char *why)
 {
-    if (c->is_dead)
+    if (c->state == CONN_CLOSED)
         return;
     log_debug("client", "connection closed", "id=%llu addr=%s why=%s", (unsigned long long)c->id,
               c->address, why);
-    c->is_dead = true;
+    c->state = CONN_CLOSED;
     slots_forget(c);
     forget_id(c);
     conn_forget_listening(c);
@@ -142,13 +142,13 @@ void conns_close(struct server *s)
 
 void conn_finish(struct conn *c)
 {
-    c->closes = true;
+    c->state = MAX(c->state, CONN_CLOSING);
     conn_make_ready(c);
 }
 
 void conn_make_ready(struct conn *c)
 {
-    if (c->is_ready || c->is_dead)
+    if (c->is_ready || c->state == CONN_CLOSED)
         return;
     c->is_ready = true;
     queue_push_back(&c->server->ready, &c->ready_node);
@@ -157,7 +157,7 @@ void conn_make_ready(struct conn *c)
 void conn_push(struct conn *c, struct bytes bytes)
 {
     const struct slot *replying = c->server->replying;
-    if (c->is_dead)
+    if (c->state == CONN_CLOSED)
         return;
     if (replying != NULL && replying->conn == c) {
         buf_append_bytes(&c->pushes, bytes);
@@ -224,8 +224,7 @@ static void protocol_error(struct conn *c, struct bytes text)
 
 bool conn_may_take_requests(const struct conn *c)
 {
-    return !c->closes && !c->is_dead && !c->in_barrier && c->slot_count < CONN_SLOTS_MAX &&
-           outlet_may_take(c);
+    return c->state == CONN_OPEN && c->slot_count < CONN_SLOTS_MAX && outlet_may_take(c);
 }
 
 /* Requests out of input; returns how many bytes are used up. *more: stopped by the share of a turn,
@@ -265,11 +264,11 @@ static size_t parse(struct conn *c, struct bytes input, bool *more)
     c->pipelines += taken > 0;
     c->pipelined += taken;
     const bool is_doubtful = result == RESP_PROTOCOL_ERROR && request.is_over_limit &&
-                             !c->is_dead && judge_limits(c) == JUDGED_ASKED;
+                             c->state != CONN_CLOSED && judge_limits(c) == JUDGED_ASKED;
     if (is_doubtful) { /* the limit may have been raised elsewhere: this request is read again */
         resp_reader_clear(&c->reader);
         resp_reader_init(&c->reader);
-    } else if (result == RESP_PROTOCOL_ERROR && !c->is_dead) {
+    } else if (result == RESP_PROTOCOL_ERROR && c->state != CONN_CLOSED) {
         protocol_error(c, request.error);
         offset = input.size;
     }
@@ -372,7 +371,7 @@ static bool read_into_shared(struct conn *c)
     bool more = false;
     const struct bytes input = bytes_of(s->read_buffer, kept + got);
     const size_t used = parse(c, input, &more);
-    if (used < input.size && !c->is_dead && !c->closes)
+    if (used < input.size && c->state < CONN_CLOSING)
         buf_append_bytes(&c->in, bytes_from(input, used));
     return more;
 }
@@ -400,9 +399,9 @@ static void watch_socket(struct conn *c)
     const bool may_read = c->blocked != NULL ? c->in.size < CONN_READ_SIZE
                                              : !c->waits && conn_may_take_requests(c) &&
                                                    intake_may_read(c);
-    const bool wanted = !c->is_dead && !c->closes && !c->has_ended && may_read;
-    const bool is_silent = !c->is_readable && !c->closes && !c->has_ended;
-    if (!c->is_dead && (wanted || !is_silent))
+    const bool wanted = c->state < CONN_CLOSING && !c->has_ended && may_read;
+    const bool is_silent = !c->is_readable && c->state < CONN_CLOSING && !c->has_ended;
+    if (c->state != CONN_CLOSED && (wanted || !is_silent))
         conn_watch_input(c, wanted);
 }
 
@@ -416,7 +415,7 @@ static void end_input(struct conn *c)
         c->waits = false;
     }
     if (!c->waits)
-        c->closes = true;
+        c->state = MAX(c->state, CONN_CLOSING);
 }
 
 /* Reads and parses; true: there is more to do at once. */
@@ -446,17 +445,17 @@ static bool conn_turn(struct conn *c)
 {
     c->active_ms = c->server->now_ms;
     conn_socket_place(c);
-    bool more = !c->closes && take_input(c);
+    bool more = c->state < CONN_CLOSING && take_input(c);
     if (c->has_ended || (c->has_hung_up && c->blocked != NULL))
         end_input(c);
     c->has_hung_up = false;
-    if (c->closes && c->slot_count == 0 && c->out.size == 0 && c->transfer == NULL)
+    if (c->state == CONN_CLOSING && c->slot_count == 0 && c->out.size == 0 && c->transfer == NULL)
         conn_close(c, "done");
-    else if (c->closes)
+    else if (c->state == CONN_CLOSING)
         conn_note_output(c);
     intake_note(c);
     watch_socket(c);
-    if (c->stream.has_more && c->reads_enabled && !c->is_dead)
+    if (c->stream.has_more && c->reads_enabled && c->state != CONN_CLOSED)
         more = c->is_readable = true;
     return more;
 }

@@ -69,6 +69,15 @@ struct slot {
     bool caching;            /* CLIENT CACHING was said just before it */
 };
 
+/* Requests are taken in CONN_OPEN alone.
+ *
+ *   from           to       when
+ *   OPEN           ALONE    a barrier is in flight                          dispatch_alone()
+ *   ALONE          OPEN     it was answered                                 slot_complete()
+ *   OPEN, ALONE    CLOSING  QUIT, a protocol error, the end of its input    conn_finish()
+ *   any            CLOSED   all was sent, or it broke; freed in this turn   conn_close() */
+enum conn_state { CONN_OPEN, CONN_ALONE, CONN_CLOSING, CONN_CLOSED };
+
 struct conn {
     struct server *server;
     struct queue_node node;       /* all connections */
@@ -113,12 +122,10 @@ struct conn {
     struct feed *feed; /* it is a replica of Redis (feed.h); NULL: it is not */
     struct steps *steps; /* its write is followed (steps.h); NULL: it is not */
 
+    enum conn_state state;
     bool is_readable, reads_enabled, writes_enabled;
     bool is_ready, has_output, is_large; /* is in the queue of that name */
     bool waits;                 /* a request stays unparsed until slots drain, or room comes */
-    bool in_barrier;            /* a request that must run alone has not been answered yet */
-    bool closes;                /* after what is queued was sent */
-    bool is_dead;               /* closed; freed at the end of the turn */
     bool is_monitor;
     bool is_follower;           /* the reader of the server that the cluster follows (follow.h) */
     bool is_mover;              /* moves keys for MIGRATE (migrate.h) */

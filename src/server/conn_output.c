@@ -76,7 +76,7 @@ static void conn_send(struct conn *c)
     if (c->lost_reply) { /* that of a client with a limit of its own ends it, as in Redis */
         conn_check_output(c);
         c->lost_reply = false;
-        if (c->is_dead)
+        if (c->state == CONN_CLOSED)
             return;
     }
     if (!write_output(c)) {
@@ -89,7 +89,7 @@ static void conn_send(struct conn *c)
     }
     if (c->out.size == 0) {
         conn_watch_room(c, false);
-        if (c->closes && c->slot_count == 0) {
+        if (c->state == CONN_CLOSING && c->slot_count == 0) {
             conn_close(c, "done");
             return;
         }
@@ -97,14 +97,15 @@ static void conn_send(struct conn *c)
         conn_watch_room(c, true);
         conn_check_output(c);
     }
-    if (!c->is_dead && (c->waits || !c->reads_enabled) && conn_may_take_requests(c))
+    if (c->state != CONN_CLOSED && (c->waits || !c->reads_enabled) && conn_may_take_requests(c))
         conn_make_ready(c);
 }
 
 void conn_answer(struct conn *c)
 {
     const bool is_next = queue_first(&c->server->outgoing) == &c->out_node;
-    if (!is_next || c->slot_count > 0 || c->closes || c->writes_enabled || c->lost_reply)
+    if (!is_next || c->slot_count > 0 || c->state >= CONN_CLOSING || c->writes_enabled ||
+        c->lost_reply)
         return;
     if (!write_output(c) || c->out.size > 0)
         return; /* for the end of the turn: the shard is in the middle of something */

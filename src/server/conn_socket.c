@@ -150,7 +150,7 @@ void conn_socket_place(struct conn *c)
     const bool is_logging_in = c->first != NULL && c->first->kind == SLOT_CERTIFICATE;
     if (is_away && (!belongs_away || io_link_is_misplaced(c->stream.link))) {
         io_link_return(c->stream.link);
-    } else if (!is_away && belongs_away && !c->closes && !is_logging_in) {
+    } else if (!is_away && belongs_away && c->state < CONN_CLOSING && !is_logging_in) {
         watch_all(c, false);
         io_link_open(s->io, &c->stream, c);
         conn_note_output(c);

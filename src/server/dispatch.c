@@ -110,7 +110,7 @@ enum dispatch dispatch_now(struct incoming *in)
     else
         in->info->local->run(c->server, c, &x); /* MIGRATE */
     c->server->running = NULL;
-    if (c->is_dead)
+    if (c->state == CONN_CLOSED)
         return DISPATCH_TAKEN;
     if (slot->pending == NULL && slot->flight == FLIGHT_NONE) {
         dispatch_account(slot, &x.reply);
@@ -195,7 +195,8 @@ enum dispatch dispatch_barrier(struct incoming *in)
 
 enum dispatch dispatch_alone(struct incoming *in, enum dispatch outcome)
 {
-    in->conn->in_barrier = outcome == DISPATCH_TAKEN && in->conn->slot_count > 0;
+    if (outcome == DISPATCH_TAKEN && in->conn->slot_count > 0 && in->conn->state == CONN_OPEN)
+        in->conn->state = CONN_ALONE;
     return outcome;
 }
 
@@ -613,7 +614,7 @@ enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
         outcome = dispatch_plain(&in);
     if (outcome == DISPATCH_TAKEN)
         tracking_dispatched(c, in.info->name);
-    if (outcome == DISPATCH_TAKEN && s->monitor_count > 0 && !c->is_dead)
+    if (outcome == DISPATCH_TAKEN && s->monitor_count > 0 && c->state != CONN_CLOSED)
         show(&in);
     return outcome;
 }

@@ -263,7 +263,7 @@ void feeds_turn(struct server *s)
     for (; node != NULL; node = next) {
         next = queue_next(&s->feeds, node);
         struct feed *f = container_of(node, struct feed, node);
-        if (!f->conn->is_dead)
+        if (f->conn->state != CONN_CLOSED)
             turn(s, f);
     }
 }

@@ -22,7 +22,7 @@ static struct conn *first(const struct intake *i)
 
 static bool is_large(const struct conn *c)
 {
-    return c->in.size > CONN_READ_SIZE && !c->is_dead;
+    return c->in.size > CONN_READ_SIZE && c->state != CONN_CLOSED;
 }
 
 void intake_note(struct conn *c)

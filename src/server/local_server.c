@@ -245,7 +245,7 @@ void monitor_send(struct server *s, struct bytes lines)
     struct queue_node *node = queue_first(&s->conns);
     for (; node != NULL; node = queue_next(&s->conns, node)) {
         struct conn *other = container_of(node, struct conn, node);
-        if (other->is_monitor && !other->is_dead)
+        if (other->is_monitor && other->state != CONN_CLOSED)
             conn_push(other, lines);
     }
 }

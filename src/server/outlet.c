@@ -11,7 +11,7 @@
 void outlet_note(struct conn *c, size_t sent)
 {
     struct server *s = c->server;
-    const size_t size = c->is_dead ? 0 : c->out.capacity;
+    const size_t size = c->state == CONN_CLOSED ? 0 : c->out.capacity;
     if (sent > 0 || c->out.size == 0)
         c->sent_us = s->now_us;
     s->unsent_bytes += size;

@@ -157,9 +157,9 @@ void slot_complete(struct slot *slot)
     }
     buf_reset(&c->server->discard);
     conn_note_output(c);
-    if (c->slot_count == 0)
-        c->in_barrier = false;
-    if (c->waits || !c->reads_enabled || (c->closes && c->slot_count == 0))
+    if (c->slot_count == 0 && c->state == CONN_ALONE)
+        c->state = CONN_OPEN;
+    if (c->waits || !c->reads_enabled || (c->state == CONN_CLOSING && c->slot_count == 0))
         conn_make_ready(c);
 }
 

@@ -197,7 +197,7 @@ static void what_other_nodes_ask_for_is_done(void **state)
     assert_answered(CLIENT_WAITS_IN_LOG);
     ask(w, CLIENT_KILL, w->conn->id);
     assert_answered(CLIENT_DONE);
-    assert_true(w->conn->is_dead);
+    assert_true(w->conn->state == CONN_CLOSED);
     assert_string_equal(received(w), "<end>");
 }
 
@@ -212,7 +212,7 @@ static void any_bytes_are_survived(void **state)
                 bytes[1] = (uint8_t)second;
                 relayed(w, bytes_of(bytes, size));
             }
-    assert_false(w->conn->is_dead);
+    assert_false(w->conn->state == CONN_CLOSED);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up_peers, tear_down)

@@ -314,11 +314,11 @@ static void the_largest_clients_go_first_when_all_hold_too_much(void **state)
     w->server->config.maxmemory_clients = 65536;
     w->conn->session.no_evict = true;
     conns_cron(w->server);
-    assert_false(w->conn->is_dead);
+    assert_false(w->conn->state == CONN_CLOSED);
     w->conn->session.no_evict = false;
     conns_cron(w->server);
-    assert_true(w->conn->is_dead);
-    assert_false(small->is_dead);
+    assert_true(w->conn->state == CONN_CLOSED);
+    assert_false(small->state == CONN_CLOSED);
     assert_int_equal(w->server->stats.evicted_clients, 1);
     close(other);
 }

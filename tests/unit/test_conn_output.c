@@ -91,7 +91,7 @@ static void a_client_that_is_gone_is_closed_at_the_end_of_the_turn(void **state)
     ask(w, other, "SET a 1\r\n");
     close(other);
     fake_answer(w->server, 0, "+OK\r\n");
-    assert_false(gone->is_dead); /* the shard is in the middle of something */
+    assert_false(gone->state == CONN_CLOSED); /* the shard is in the middle of something */
     turn(w);
     assert_null(conn_by_id(w->server, id));
 }

@@ -149,11 +149,11 @@ static void a_slow_subscriber_is_closed_by_its_own_limit(void **state)
     received(w);
     static char text[65536];
     const struct message m = {TOPIC_CHANNEL, BYTES("a"), bytes_of(text, sizeof(text))};
-    for (int i = 0; i < 100 && !w->conn->is_dead; i++) {
+    for (int i = 0; i < 100 && w->conn->state != CONN_CLOSED; i++) {
         pubsub_deliver(w->server, &m);
         conns_flush(w->server);
     }
-    assert_true(w->conn->is_dead);
+    assert_true(w->conn->state == CONN_CLOSED);
     assert_int_equal(w->server->stats.output_limit_closes, 1);
     conns_reap(w->server);
     assert_int_equal(pubsub_deliver(w->server, &m), 0);
