@@ -17,18 +17,23 @@
 
 #define RESEND_ELECTIONS 2 /* election timeouts without one of our batches settled */
 
-static void own_batch_free(struct own_batch *b)
+void forward_settled(struct consensus *c, uint64_t number)
 {
-    queue_remove(&b->node);
-    block_unref(b->block);
-    free(b);
+    for (struct queue_node *at = queue_first(&c->batches), *next; at != NULL; at = next) {
+        struct own_batch *b = container_of(at, struct own_batch, node);
+        if (b->number > number)
+            return;
+        next = queue_next(&c->batches, at);
+        queue_remove(at);
+        block_unref(b->block);
+        free(b);
+        c->batches_moved_us = c->now_us;
+    }
 }
 
 void forward_close(struct consensus *c)
 {
-    struct queue_node *first;
-    while ((first = queue_first(&c->batches)) != NULL)
-        own_batch_free(container_of(first, struct own_batch, node));
+    forward_settled(c, UINT64_MAX);
 }
 
 void forward_mail(struct consensus *c, const struct consensus_mail *mail)
@@ -54,18 +59,6 @@ void forward_mail(struct consensus *c, const struct consensus_mail *mail)
     b->block = mail->block;
     c->batches_last = mail->batch;
     queue_push_back(&c->batches, &b->node);
-}
-
-void forward_settled(struct consensus *c, uint64_t number)
-{
-    struct queue_node *first;
-    while ((first = queue_first(&c->batches)) != NULL) {
-        struct own_batch *b = container_of(first, struct own_batch, node);
-        if (b->number > number)
-            return;
-        own_batch_free(b);
-        c->batches_moved_us = c->now_us;
-    }
 }
 
 static void unsent_behind(struct consensus *c, uint64_t last)

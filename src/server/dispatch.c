@@ -427,6 +427,7 @@ static bool is_http(struct bytes name)
 static enum dispatch refuse_http(struct incoming *in)
 {
     struct conn *c = in->conn;
+    dispatch_end(c);
     log_warn("client", "HTTP where commands are expected: closed", "id=%llu addr=%s",
              (unsigned long long)c->id, c->address);
     conn_close(c, "HTTP");

@@ -183,8 +183,8 @@ void slots_forget(struct conn *c)
         s->replying = NULL;
     if (s->hold_count > 0 && s->holds[0].slot->conn == c)
         s->hold_count = 0;
-    while (c->first != NULL) {
-        struct slot *slot = c->first;
+    for (struct slot *slot = c->first, *next; slot != NULL; slot = next) {
+        next = slot->next;
         if (slot->shard.record != NULL)
             shard_forget(s->shard, &slot->shard);
         slot->shard.record = NULL;
