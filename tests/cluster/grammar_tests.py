@@ -18,8 +18,10 @@ ROUNDS = int(os.environ.get("AVOW_GRAMMAR_ROUNDS", "8"))
 LEFT_OUT = {"shutdown", "debug", "raft", "migrate", "replicaof", "slaveof", "sync", "psync", "failover", "config|set",
             "client|pause", "client|kill", "acl|setuser", "cluster|meet", "cluster|forget", "cluster|failover", "pfselftest"}
 OPTIONS = ["--cluster-enabled", "yes", "--proto-max-bulk-len", "1mb", "--client-output-buffer-limit", "normal 4mb 0 0",
-           "--notify-keyspace-events", "KEA"]
+           "--notify-keyspace-events", "KEAmn"]
 WAITERS_MAX = 6
+SESSIONS = [[], [], [["HELLO", "3"]], [["HELLO", "3"], ["CLIENT", "TRACKING", "ON"], ["PSUBSCRIBE", "*"]],
+            [["AUTH", "limited", ""]], [["CLIENT", "NO-TOUCH", "ON"], ["CLIENT", "REPLY", "OFF"]]]
 SMALL = ["0", "1", "1", "2", "3", "-1", "150"]
 EDGES = ["-2", "65536", "2147483648", "4294967296", "9223372036854775807", "-9223372036854775808", "18446744073709551614"]
 TEXTS = ["a", "a", "g", "g", "1", "", "*", "-", "+", "$", ">", "0", "1-1", "2-0", "(1", "[a", "u8", "x" * 100]
@@ -133,6 +135,7 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
     with Cluster(3, namespaces=False, options=OPTIONS) as cluster:
         cluster.form()
         cluster.nodes[0].call("CONFIG", "SET", "apply-bytes-max", "4mb")
+        cluster.nodes[0].call("ACL", "SETUSER", "limited", "on", "nopass", "+@all", "~*:0", "%R~*:1", "~written", "&a", "db=0")
         known = commands(cluster.nodes[0].call("COMMAND", "DOCS"))
         assert len(known) > 350, len(known)
         drawer = Drawer(chance, sorted({facts["group"].decode() for facts in known.values()}))
@@ -142,7 +145,7 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
             requests = [["EVAL", READS, "0", *drawn[0]], ["EVAL", WRITES, "0", *drawn[1]], ["MULTI"], drawn[2], ["EXEC"], drawn[3]]
             before = filling(drawer.group, drawer.key(), chance.choice([3, 200])) if chance.random() < 0.3 else []
             try:
-                run_to_the_end(chance.choice(cluster.nodes), before + requests)
+                run_to_the_end(chance.choice(cluster.nodes), before + chance.choice(SESSIONS) + requests)
                 waiters.append(send(chance.choice(cluster.nodes), drawn[:1]))
                 assert all(node.running() for node in cluster.nodes)
             except (AssertionError, OSError) as e:
