@@ -139,6 +139,11 @@ bool shard_write(struct shard *s, const struct request *request, struct reply_sl
     return true;
 }
 
+void shard_write_own(struct shard *s, const struct request *request)
+{
+    propose_add(s, request, NULL);
+}
+
 void propose_again(struct shard *s, const struct request *r, struct record *record)
 {
     struct batch *b = propose_add(s, r, NULL);

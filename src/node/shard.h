@@ -102,6 +102,8 @@ void shard_close(struct shard *s);
  * forgotten. A request that cannot be executed is answered -CLUSTERDOWN or -UNCERTAIN.
  * A read that rides (REQUEST_READ, §3.10) is given to shard_write. slot NULL: nobody waits. */
 bool shard_write(struct shard *s, const struct request *request, struct reply_slot *slot);
+/* A request of the node itself that no client could repeat: it is taken also without room. */
+void shard_write_own(struct shard *s, const struct request *request);
 /* A command with CMD_READ, or an EXEC without watches of such alone, or a script (read_moves).
  * stale: of the local state. */
 bool shard_read(struct shard *s, const struct request *request, struct reply_slot *slot,

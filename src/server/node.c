@@ -119,6 +119,7 @@ static enum status open_directory(struct node *n, struct error *e)
 #define QUARANTINE_FILE "quarantined"
 #define HEAL_FILE "heal"
 #define HEALED_FILE "healed"
+#define FOUNDING_FILE "founding"
 
 static bool has_file(const struct node *n, const char *name)
 {
@@ -138,6 +139,13 @@ static void write_file(const struct node *n, const char *name, const char *text)
         panic("cannot write %s: %s", name, e.text);
 }
 
+static enum status remove_file(const struct node *n, const char *name, struct error *e)
+{
+    char path[DISK_PATH_MAX];
+    const enum status status = disk_join(path, n->config->dir, name, e);
+    return status == STATUS_OK ? disk_remove(disk_real(), path, e) : status;
+}
+
 /* Log and state go together (§6.4); a crash on the way: the next start goes on with it. */
 static enum status wipe_if_asked(struct node *n, struct error *e)
 {
@@ -148,10 +156,7 @@ static enum status wipe_if_asked(struct node *n, struct error *e)
     log_warn("server", "wiping this node, to come back as a new one", "dir=%s", n->config->dir);
     write_file(n, HEALED_FILE, "cluster-init has no effect here any more\n");
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        char path[DISK_PATH_MAX];
-        enum status status = disk_join(path, n->config->dir, names[i], e);
-        if (status == STATUS_OK)
-            status = disk_remove(disk_real(), path, e);
+        const enum status status = remove_file(n, names[i], e);
         if (status != STATUS_OK)
             return status;
     }
@@ -175,11 +180,11 @@ static enum status identify_new(struct node *n, struct error *e)
     struct log_identity identity = {.node_id = 1, .incarnation = seed() | 1};
     prng_secret(identity.cluster_id, sizeof(identity.cluster_id));
     memcpy(identity.hash_key, identity.cluster_id, sizeof(identity.hash_key));
+    write_file(n, FOUNDING_FILE, "the first settings and users are not in the log yet\n");
     const enum status status = log_store_identify(n->log, &identity, e);
     if (status != STATUS_OK)
         return status;
     n->identity = identity;
-    n->is_new = true;
     tell_data_of_redis(n);
     return STATUS_OK;
 }
@@ -232,6 +237,7 @@ static enum status open_stores(struct node *n, struct log_recovered *recovered, 
         status = identify_new(n, e);
         recovered->identity = n->identity;
     }
+    n->is_new = n->identity.node_id == 1 && has_file(n, FOUNDING_FILE);
     atomic_store(&n->is_introduced, n->identity.node_id != 0);
     return status;
 }
@@ -777,6 +783,14 @@ uint64_t node_boot(const struct node *n)
 bool node_is_new(const struct node *n)
 {
     return n->is_new;
+}
+
+void node_founded(struct node *n)
+{
+    struct error e;
+    if (n->is_new && remove_file(n, FOUNDING_FILE, &e) != STATUS_OK)
+        panic("cannot remove %s: %s", FOUNDING_FILE, e.text);
+    n->is_new = false;
 }
 
 uint16_t node_peer_port(const struct node *n)

@@ -62,7 +62,9 @@ const struct log_identity *node_identity(const struct node *n);
 #define NODE_KEY_SIZE 32
 const uint8_t *node_session_key(const struct node *n); /* of the cluster's secret; token.h */
 uint64_t node_boot(const struct node *n);
-bool node_is_new(const struct node *n); /* a cluster was made at this start (--cluster-init) */
+/* From the start that made a cluster (--cluster-init) until node_founded(), also over restarts. */
+bool node_is_new(const struct node *n);
+void node_founded(struct node *n); /* its first settings and users are applied */
 uint16_t node_peer_port(const struct node *n);
 struct sights *node_sights(struct node *n);
 struct chaos *node_chaos(struct node *n);

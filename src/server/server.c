@@ -151,9 +151,7 @@ static void propose_users(struct server *s)
         const size_t count = config_words(buf_bytes(&command), words, USER_WORDS_MAX);
         const struct request request = {.kind = REQ_COMMAND, .user = ACL_NODE_USER, .args = words,
                                         .arg_count = (uint32_t)count};
-        if (!shard_write(s->shard, &request, NULL))
-            log_error("server", "could not propose a user of the file", "user=%.*s",
-                      (int)words[2].size, (const char *)words[2].data);
+        shard_write_own(s->shard, &request);
     }
     buf_clear(&command);
     free(words);
@@ -174,9 +172,7 @@ static void propose_initial(struct server *s)
         const struct bytes args[] = {
             name, level < FEATURE_LEVEL_PASSWORD_HASHED ? value : secrets_kept(name, value, kept)};
         const struct request request = {.kind = REQ_SETTING, .args = args, .arg_count = 2};
-        if (!shard_write(s->shard, &request, NULL))
-            log_error("server", "could not propose a setting of the file", "name=%s",
-                      config->initial[i].name);
+        shard_write_own(s->shard, &request);
     }
     propose_users(s);
 }
@@ -270,6 +266,7 @@ static void look_at_shard(struct server *s)
     if (status->ready && !s->initial_sent)
         propose_initial(s);
     if (status->ready && !s->is_ready && initial_applied(s)) {
+        node_founded(s->node);
         s->is_ready = true;
         log_info("server", "ready", "node=%llu leader=%llu applied=%llu",
                  (unsigned long long)node_id(s->node), (unsigned long long)status->leader,

@@ -8,6 +8,7 @@ import tempfile
 import time
 
 from avow import SERVER, Client, Cluster, Node, ReplyError, Skipped, free_ports
+from snapshot_tests import wait_for
 
 STOCK = ["/etc/redis/redis.conf", "/etc/valkey/valkey.conf"]  # of the distribution's packages
 
@@ -89,6 +90,24 @@ def a_protected_configuration_stays_protected() -> None:
             time.sleep(0.1)
 
 
+def a_first_start_that_fails_loses_no_password() -> None:
+    """It has made the cluster, and found a port taken. Without a cache the next one has no room for requests at first."""
+    with Cluster(1, namespaces=False, options=["--requirepass", "first"]) as cluster:
+        node = cluster.nodes[0]
+        with socket.create_server(("127.0.0.1", node.port + 10000)):
+            node.start(wait=False)
+            assert node.process.wait(30) == 1
+        for starts, password in enumerate(("first", "first", "second"), 1):
+            node.start("--cache-size", "0" if starts == 1 else "64mb")
+            wait_for("it is never ready", lambda: node.log_tail(100).count("server: ready") == starts)
+            client = Client(node.address, 30)
+            assert refused(client, "GET", "x").startswith("NOAUTH")
+            assert client.call("AUTH", password) == b"OK"
+            if starts == 2:  # from now on the file does not count
+                assert client.call("CONFIG", "SET", "requirepass", "second") == b"OK"
+            node.kill()
+
+
 def the_distribution_s_own_file_starts_a_node() -> None:
     files = [path for path in STOCK if os.path.exists(path)]
     if not files:
@@ -152,6 +171,6 @@ def a_node_goes_to_the_background_when_it_serves() -> None:
 
 
 TESTS = [a_protected_configuration_stays_protected, the_distribution_s_own_file_starts_a_node,
-         the_settings_of_redis_5_start_a_node,
+         the_settings_of_redis_5_start_a_node, a_first_start_that_fails_loses_no_password,
          a_secret_with_what_an_editor_added_begins_no_cluster,
          a_node_goes_to_the_background_when_it_serves]
