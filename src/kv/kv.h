@@ -127,7 +127,8 @@ enum status kv_ingest(struct kv *kv, const struct kv_ingest *ingest, struct erro
 enum status kv_give_back(struct kv *kv, struct kv_range range, struct error *e) MUST_CHECK;
 
 #define KV_LEVELS 7 /* RocksDB's default */
-#define KV_COMPACTION_BYTES ((uint64_t)768 << 20) /* written by one: a file and those below it */
+#define KV_ONE_LEVEL_BYTES ((uint64_t)256 << 20) /* up to here a compaction rewrites all rows */
+#define KV_COMPACTION_BYTES ((uint64_t)768 << 20) /* beyond it, a file and those below it */
 
 /* Asks for compactions that move each file one level down; at the last level tombstones go with
  * their rows. Does not wait for them. false: others are still under way, ask again. */

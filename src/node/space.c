@@ -22,6 +22,7 @@
 
 #include "base/log.h"
 #include "kv/disk.h"
+#include "kv/kv.h"
 
 #define LOOK_US UINT64_C(100000)
 #define HAND_OVER_US UINT64_C(10000000) /* from one to the next */
@@ -36,8 +37,9 @@ static const char *const names[] = {"plenty", "low", "none"};
 /* Below it nothing may grow. */
 static uint64_t growth_limit(const struct consensus *c)
 {
+    const uint64_t state_bytes = c->compaction.state_bytes + c->space.unflushed_bytes;
     return c->o.disk_reserve + c->space.unflushed_bytes +
-           MIN(c->compaction.state_bytes, c->o.disk_reserve);
+           MIN(state_bytes, MAX(c->o.disk_reserve, KV_ONE_LEVEL_BYTES));
 }
 
 static enum space_level level_of(const struct consensus *c, uint64_t free_bytes)
