@@ -322,7 +322,8 @@ def any_bytes_before_a_handshake_is_over_end() -> None:
                 for piece in (mutilated(hello, chance), chance.randbytes(chance.randrange(40))):
                     stranger.sendall(piece)
             if chance.randrange(2):
-                stranger.shutdown(socket.SHUT_WR)
+                with contextlib.suppress(OSError):  # ENOTCONN: the node has ended it already
+                    stranger.shutdown(socket.SHUT_WR)
         assert secure.cli(*certificate(directory), "PING") == "PONG", "strangers are in the way"
         for stranger in strangers:  # each ends, at the latest by the time limit of a handshake
             with contextlib.suppress(ConnectionError):
