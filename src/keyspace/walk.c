@@ -6,6 +6,9 @@
 
 #define COUNTED_MAX 1024 /* keys: up to here a random one is drawn evenly, by counting */
 #define RANDOM_AFTER_SEEK 64
+/* A reader draws among fewer, since it also steps over the rows that were deleted between them. In
+ * an entry the number decides the result. */
+#define RANDOM_AFTER_SEEK_READING 16
 #define POSITIONS ((uint64_t)1 << 52)
 
 void keyspace_walk(struct keyspace *k, struct key_cursor *cursor, uint32_t db, uint64_t from)
@@ -100,7 +103,8 @@ bool keyspace_random_key(struct keyspace *k, uint32_t db, struct prng *chance, s
 {
     const uint64_t size = keyspace_size(k, db);
     struct draw d = {.chance = chance, .name = name, .start = buf_bytes(name).size};
-    d.limit = size <= COUNTED_MAX ? size : RANDOM_AFTER_SEEK;
+    const uint64_t some = keyspace_is_read_only(k) ? RANDOM_AFTER_SEEK_READING : RANDOM_AFTER_SEEK;
+    d.limit = size <= COUNTED_MAX ? size : some;
     if (size > COUNTED_MAX)
         draw_from(k, db, prng_below(chance, POSITIONS), &d);
     draw_from(k, db, 0, &d); /* behind the last key comes the first */
