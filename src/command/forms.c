@@ -76,12 +76,12 @@ static bool node(struct stream_seen *s, struct bytes subkey, struct bytes value)
     const struct stream_id last = stream_id_decode(bytes_of(at, STREAM_ID_SIZE));
     const struct stream_id before = stream_id_decode(bytes_of(at + 32, STREAM_ID_SIZE));
     const uint32_t count = get_le32(at + 24);
-    const bool is_behind = s->nodes == 0 || stream_id_compare(first, s->node_end) > 0;
+    /* It may begin before the end of the one before: after XDEL of that end, and XSETID. */
     s->nodes++;
     s->node_entries += count;
     s->node = first;
     s->node_end = last;
-    return count > 0 && is_behind && stream_id_compare(first, last) <= 0 &&
+    return count > 0 && stream_id_compare(first, last) <= 0 &&
            stream_id_compare(before, first) < 0 &&
            are_words(bytes_from(value, NODE_HEAD), UINT64_MAX);
 }
