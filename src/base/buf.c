@@ -1,4 +1,4 @@
-/* buf.c -- a growing run of bytes, and the reader that decodes one.
+/* buf.c -- a growing run of bytes.
  *
  *     memory  [ consumed | in use ........ | room ]
  *               start ---^   start + size -^      ^- capacity
@@ -28,12 +28,6 @@ void buf_clear(struct buf *b)
     buf_init(b);
 }
 
-void buf_reset(struct buf *b)
-{
-    b->start = 0;
-    b->size = 0;
-}
-
 static void grow(struct buf *b, size_t needed)
 {
     /* Twice as much, so that growing by little copies each byte a constant; or all at once. */
@@ -50,7 +44,7 @@ static void grow(struct buf *b, size_t needed)
     b->capacity = capacity;
 }
 
-static void make_room(struct buf *b, size_t size)
+void buf_make_room(struct buf *b, size_t size)
 {
     size_t needed;
     const bool overflow = __builtin_add_overflow(b->size, size, &needed);
@@ -62,32 +56,6 @@ static void make_room(struct buf *b, size_t size)
     if (b->size > 0)
         memcpy(b->memory, b->memory + b->start, b->size); /* apart, for start >= size */
     b->start = 0;
-}
-
-uint8_t *buf_reserve(struct buf *b, size_t size)
-{
-    if (b->memory == NULL || size > buf_room(b))
-        make_room(b, size);
-    return b->memory + b->start + b->size;
-}
-
-void buf_commit(struct buf *b, size_t size)
-{
-    CHECK(size <= buf_room(b));
-    b->size += size;
-}
-
-void buf_append(struct buf *b, const void *data, size_t size)
-{
-    if (size == 0)
-        return;
-    memcpy(buf_reserve(b, size), data, size);
-    b->size += size;
-}
-
-void buf_append_bytes(struct buf *b, struct bytes bytes)
-{
-    buf_append(b, bytes.data, bytes.size);
 }
 
 void buf_append_string(struct buf *b, const char *text)
@@ -162,66 +130,4 @@ void buf_truncate(struct buf *b, size_t size)
     b->size = size;
     if (size == 0)
         b->start = 0;
-}
-
-void reader_init(struct reader *r, struct bytes b)
-{
-    r->next = b.size == 0 ? (const uint8_t *)"" : bytes_data(b);
-    r->end = r->next + b.size;
-    r->failed = false;
-}
-
-/* The next size bytes, or NULL when there are not so many: then and from then on all reads fail. */
-static const uint8_t *take(struct reader *r, size_t size)
-{
-    if (r->failed || size > reader_left(r)) {
-        r->failed = true;
-        r->next = r->end;
-        return NULL;
-    }
-    const uint8_t *taken = r->next;
-    r->next += size;
-    return taken;
-}
-
-uint8_t reader_u8(struct reader *r)
-{
-    const uint8_t *from = take(r, 1);
-    return from == NULL ? 0 : *from;
-}
-
-uint16_t reader_le16(struct reader *r)
-{
-    const uint8_t *from = take(r, 2);
-    return from == NULL ? 0 : get_le16(from);
-}
-
-uint32_t reader_le32(struct reader *r)
-{
-    const uint8_t *from = take(r, 4);
-    return from == NULL ? 0 : get_le32(from);
-}
-
-uint64_t reader_le64(struct reader *r)
-{
-    const uint8_t *from = take(r, 8);
-    return from == NULL ? 0 : get_le64(from);
-}
-
-uint32_t reader_be32(struct reader *r)
-{
-    const uint8_t *from = take(r, 4);
-    return from == NULL ? 0 : get_be32(from);
-}
-
-uint64_t reader_be64(struct reader *r)
-{
-    const uint8_t *from = take(r, 8);
-    return from == NULL ? 0 : get_be64(from);
-}
-
-struct bytes reader_bytes(struct reader *r, size_t size)
-{
-    const uint8_t *from = take(r, size);
-    return from == NULL ? BYTES_NONE : bytes_of(from, size);
 }

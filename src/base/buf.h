@@ -5,6 +5,8 @@
 #define BASE_BUF_H
 
 #include "base/bytes.h"
+#include "base/encode.h"
+#include "base/panic.h"
 #include "base/status.h"
 
 struct buf {
@@ -16,7 +18,13 @@ struct buf {
 
 void buf_init(struct buf *b);  /* empty, no memory; { 0 } is the same */
 void buf_clear(struct buf *b); /* gives the memory back; empty again */
-void buf_reset(struct buf *b); /* empty, keeps the memory */
+
+/* Empty, keeps the memory. */
+static inline void buf_reset(struct buf *b)
+{
+    b->start = 0;
+    b->size = 0;
+}
 
 static inline uint8_t *buf_data(const struct buf *b)
 {
@@ -34,12 +42,35 @@ static inline size_t buf_room(const struct buf *b)
     return b->capacity - b->start - b->size;
 }
 
-/* Room for size more bytes behind the last one; buf_commit() then makes the written ones count. */
-uint8_t *buf_reserve(struct buf *b, size_t size);
-void buf_commit(struct buf *b, size_t size);
+void buf_make_room(struct buf *b, size_t size); /* the rare half of buf_reserve() */
 
-void buf_append(struct buf *b, const void *data, size_t size);
-void buf_append_bytes(struct buf *b, struct bytes bytes);
+/* Room for size more bytes behind the last one; buf_commit() then makes the written ones count. */
+static inline uint8_t *buf_reserve(struct buf *b, size_t size)
+{
+    if (b->memory == NULL || size > buf_room(b))
+        buf_make_room(b, size);
+    return b->memory + b->start + b->size;
+}
+
+static inline void buf_commit(struct buf *b, size_t size)
+{
+    CHECK(size <= buf_room(b));
+    b->size += size;
+}
+
+static inline void buf_append(struct buf *b, const void *data, size_t size)
+{
+    if (size == 0)
+        return;
+    memcpy(buf_reserve(b, size), data, size);
+    b->size += size;
+}
+
+static inline void buf_append_bytes(struct buf *b, struct bytes bytes)
+{
+    buf_append(b, bytes.data, bytes.size);
+}
+
 void buf_append_string(struct buf *b, const char *text);
 void buf_append_u8(struct buf *b, uint8_t value);
 void buf_append_le16(struct buf *b, uint16_t value);
@@ -62,14 +93,69 @@ struct reader {
     bool failed;
 };
 
-void reader_init(struct reader *r, struct bytes b);
-uint8_t reader_u8(struct reader *r);
-uint16_t reader_le16(struct reader *r);
-uint32_t reader_le32(struct reader *r);
-uint64_t reader_le64(struct reader *r);
-uint32_t reader_be32(struct reader *r);
-uint64_t reader_be64(struct reader *r);
-struct bytes reader_bytes(struct reader *r, size_t size); /* borrowed */
 static inline size_t reader_left(const struct reader *r) { return (size_t)(r->end - r->next); }
+
+static inline void reader_init(struct reader *r, struct bytes b)
+{
+    r->next = b.size == 0 ? (const uint8_t *)"" : bytes_data(b);
+    r->end = r->next + b.size;
+    r->failed = false;
+}
+
+/* The next size bytes, or NULL when there are not so many: then and from then on all reads fail. */
+static inline const uint8_t *reader_take(struct reader *r, size_t size)
+{
+    if (r->failed || size > reader_left(r)) {
+        r->failed = true;
+        r->next = r->end;
+        return NULL;
+    }
+    const uint8_t *taken = r->next;
+    r->next += size;
+    return taken;
+}
+
+static inline uint8_t reader_u8(struct reader *r)
+{
+    const uint8_t *from = reader_take(r, 1);
+    return from == NULL ? 0 : *from;
+}
+
+static inline uint16_t reader_le16(struct reader *r)
+{
+    const uint8_t *from = reader_take(r, 2);
+    return from == NULL ? 0 : get_le16(from);
+}
+
+static inline uint32_t reader_le32(struct reader *r)
+{
+    const uint8_t *from = reader_take(r, 4);
+    return from == NULL ? 0 : get_le32(from);
+}
+
+static inline uint64_t reader_le64(struct reader *r)
+{
+    const uint8_t *from = reader_take(r, 8);
+    return from == NULL ? 0 : get_le64(from);
+}
+
+static inline uint32_t reader_be32(struct reader *r)
+{
+    const uint8_t *from = reader_take(r, 4);
+    return from == NULL ? 0 : get_be32(from);
+}
+
+static inline uint64_t reader_be64(struct reader *r)
+{
+    const uint8_t *from = reader_take(r, 8);
+    return from == NULL ? 0 : get_be64(from);
+}
+
+/* Borrowed. */
+static inline struct bytes reader_bytes(struct reader *r, size_t size)
+{
+    const uint8_t *from = reader_take(r, size);
+    return from == NULL ? BYTES_NONE : bytes_of(from, size);
+}
 
 #endif
