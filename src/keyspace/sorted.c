@@ -10,6 +10,7 @@
 #include "base/panic.h"
 
 #define FIRST_CAPACITY 8
+#define RADIX_MIN 32 /* fewer items are sorted by comparisons */
 #define PART_FIRST 8u /* nodes in the first part of a pile: many sets are small. It has 80 bytes, */
 #define PART_LAST 638u /* and the last ones 5120: sizes that the allocator has */
 
@@ -88,6 +89,8 @@ static int compare(const void *a, const void *b, void *context)
 {
     const struct sorted_item *x = a, *y = b;
     const size_t *key_offset = context;
+    if (x->head != y->head) /* without a look at either row */
+        return x->head < y->head ? -1 : 1;
     return compare_to(x, y->head, key_of(y->node, *key_offset), *key_offset);
 }
 
@@ -116,6 +119,31 @@ static struct sorted_item *take_all(struct sorted *s, size_t *count, size_t key_
     return items;
 }
 
+/* A radix sort by one byte of the heads after the other, the highest first. spare: as large. */
+static void sort_by_heads(struct sorted_item *items, struct sorted_item *spare, size_t count,
+                          size_t key_offset)
+{
+    uint64_t differ = 0;
+    for (size_t i = 1; i < count; i++)
+        differ |= items[i].head ^ items[0].head;
+    if (count < RADIX_MIN || differ == 0) {
+        qsort_r(items, count, sizeof(*items), compare, &key_offset);
+        return;
+    }
+    const int shift = MAX(0, 56 - __builtin_clzll(differ));
+    size_t ends[UINT8_MAX + 2] = {0};
+    for (size_t i = 0; i < count; i++)
+        ends[(uint8_t)(items[i].head >> shift) + 1]++;
+    for (size_t digit = 0; digit <= UINT8_MAX; digit++)
+        ends[digit + 1] += ends[digit];
+    for (size_t i = 0; i < count; i++)
+        spare[ends[(uint8_t)(items[i].head >> shift)]++] = items[i];
+    memcpy(items, spare, count * sizeof(*items));
+    for (size_t digit = 0, from = 0; digit <= UINT8_MAX; from = ends[digit++])
+        if (ends[digit] - from > 1)
+            sort_by_heads(items + from, spare, ends[digit] - from, key_offset);
+}
+
 /* The nodes of the pile by key. What was added in order, either way, is taken as it comes: pushes
  * at an end of a list need no sorting. */
 static struct sorted_item *sort(struct sorted *s, size_t *count, size_t key_offset)
@@ -128,8 +156,12 @@ static struct sorted_item *sort(struct sorted *s, size_t *count, size_t key_offs
         items[low] = items[high];
         items[high] = item;
     }
-    if (!is_rising(items, *count, key_offset))
-        qsort_r(items, *count, sizeof(*items), compare, &key_offset);
+    if (is_rising(items, *count, key_offset))
+        return items;
+    struct sorted_item *spare = xmalloc(*count * sizeof(*spare));
+    sort_by_heads(items, spare, *count, key_offset);
+    free(spare);
+    s->is_scattered = true;
     return items;
 }
 
@@ -214,6 +246,31 @@ static void insert(struct sorted *s, struct sorted_item item, size_t key_offset)
     chunk->count++;
 }
 
+/* Items that all come before the first chunk, or behind the last, become chunks of their own. */
+static bool add_at_an_end(struct sorted *s, const struct sorted_item *items, size_t count,
+                          size_t key_offset)
+{
+    size_t at = s->chunk_count;
+    if (at > 0 && compare(&items[count - 1], &s->chunks[0]->items[0], &key_offset) < 0)
+        at = 0;
+    const struct sorted_chunk *last = at > 0 ? s->chunks[at - 1] : NULL;
+    if (last != NULL && compare(&last->items[last->count - 1], &items[0], &key_offset) > 0)
+        return false;
+    for (size_t done = 0; done < count; done += SORTED_CHUNK) {
+        const uint32_t size = (uint32_t)MIN(count - done, SORTED_CHUNK);
+        struct sorted_chunk *chunk = add_chunk(s, at++, size);
+        memcpy(chunk->items, items + done, size * sizeof(*items));
+        chunk->count = size;
+    }
+    return true;
+}
+
+void sorted_keep_up(struct sorted *s, size_t key_offset)
+{
+    if (s->pending.capacity == PART_LAST && !s->is_scattered)
+        sorted_settle(s, key_offset);
+}
+
 void sorted_settle(struct sorted *s, size_t key_offset)
 {
     if (s->pending.top == NULL)
@@ -221,8 +278,9 @@ void sorted_settle(struct sorted *s, size_t key_offset)
     size_t count;
     struct sorted_item *items = sort(s, &count, key_offset);
     s->changes++;
-    for (size_t i = 0; i < count; i++)
-        insert(s, items[i], key_offset);
+    if (count < SORTED_CHUNK / 2 || !add_at_an_end(s, items, count, key_offset))
+        for (size_t i = 0; i < count; i++)
+            insert(s, items[i], key_offset);
     free(items);
 }
 

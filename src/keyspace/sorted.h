@@ -55,6 +55,7 @@ struct sorted {
     size_t chunk_count, chunk_capacity;
     uint64_t changes; /* of the chunks: positions of before are stale */
     size_t common;    /* bytes with which all keys begin */
+    bool is_scattered; /* nodes have come in no order */
 };
 
 /* Where a walk stands: at chunks[chunk]->items[slot]. */
@@ -78,6 +79,9 @@ static inline void sorted_ask(const struct sorted *s)
 
 /* Sorts in what was added. Keys differ, and lie key_offset behind the nodes' starts. */
 void sorted_settle(struct sorted *s, size_t key_offset);
+/* The same every few hundred nodes, as long as they come in order. That costs next to nothing while
+ * the processor has them cached, and spares the first walk of a long list or stream a pause. */
+void sorted_keep_up(struct sorted *s, size_t key_offset);
 
 /* The first node >= key, which begins like all; may be the end. s is settled. */
 struct sorted_position sorted_seek(const struct sorted *s, struct bytes key, size_t key_offset);
