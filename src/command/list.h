@@ -26,6 +26,8 @@ void list_push(struct exec *x, struct object *list, enum list_end end, struct by
 struct bytes list_peek(struct object *list, enum list_end end);
 /* Takes the element at an end away. */
 void list_drop(struct object *list, enum list_end end);
+/* Or count of them, but not all. */
+void list_drop_some(struct object *list, enum list_end end, uint64_t count);
 
 /* The index that counts from the end if it is negative; false: outside. */
 bool list_index(const struct object *list, int64_t number, uint64_t *index);

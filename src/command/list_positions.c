@@ -6,6 +6,7 @@
 #include "command/forms.h"
 #include "command/list.h"
 #include "command/room.h"
+#include "keyspace/object_span.h"
 
 #define MIDDLE ((uint64_t)1 << 63)
 #define SPACE_LEFT_MIN (2 * LIST_STEP) /* before the numbers end, all elements get new positions */
@@ -251,6 +252,52 @@ void list_drop(struct object *list, enum list_end end)
         list_fences_cut(list, e.last + 1, dropped);
     }
     set_ends(list, e);
+}
+
+/* The walk is for the sizes of the elements, and for the fences of a list with holes. */
+static void drop_span(struct object *list, enum list_end end, uint64_t count)
+{
+    struct ends e = ends_of(list);
+    struct object_cursor cursor;
+    struct bytes value;
+    uint8_t first[sizeof(uint64_t)], last[sizeof(uint64_t)];
+    struct object_span span = {SPACE_ELEMENT, bytes_of(first, sizeof(first)),
+                               bytes_of(last, sizeof(last)), count, count * sizeof(first)};
+    uint64_t *edge = end == LIST_LEFT ? &e.first : &e.last;
+    put_be64(first, e.first);
+    put_be64(last, e.last);
+    object_seek(list, &cursor, SPACE_ELEMENT, end == LIST_LEFT ? span.first : span.last,
+                end == LIST_LEFT ? FORWARD : BACKWARD);
+    bool is_there = list_next(&cursor, edge, &value);
+    for (uint64_t i = 0; i < count && is_there; i++) {
+        const uint64_t dropped = *edge;
+        span.bytes += value.size;
+        is_there = list_next(&cursor, edge, &value);
+        if (e.regular)
+            continue;
+        if (!is_on_grid(dropped))
+            list_fences_count(list, dropped, false);
+        list_fences_cut(list, MIN(dropped, *edge) + 1, MAX(dropped, *edge));
+    }
+    CHECK(is_there);
+    object_cursor_close(&cursor);
+    if (end == LIST_LEFT)
+        put_be64(last, e.first - 1);
+    else
+        put_be64(first, e.last + 1);
+    object_del_span(list, &span);
+    set_ends(list, e);
+}
+
+void list_drop_some(struct object *list, enum list_end end, uint64_t count)
+{
+    CHECK(count < object_count(list));
+    if (object_takes_span(list, count)) {
+        drop_span(list, end, count);
+        return;
+    }
+    for (uint64_t i = 0; i < count; i++)
+        list_drop(list, end);
 }
 
 void list_mend(struct exec *x, struct object *list)

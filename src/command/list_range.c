@@ -6,6 +6,9 @@
 #include "command/room.h"
 #include "command/settings.h"
 #include "command/table.h"
+#include "keyspace/object_span.h"
+
+#define COPY_COST 8 /* elements that a span passes in the time that writing one takes */
 
 /* --- ranges ----------------------------------------------------------------------------------- */
 
@@ -51,19 +54,17 @@ static void keep_by_copy(struct exec *x, struct object *list, uint64_t from, uin
         list_push(x, list, LIST_RIGHT, values[i]);
 }
 
-/* Takes what is on both sides of the kept elements away one by one, or, where that is more, leaves
+/* Takes what is on both sides of the kept elements away, or, where that costs more, leaves
  * the old ones to the graveyard and writes the kept ones anew. */
 static void trim(struct exec *x, struct object *list, uint64_t from, uint64_t kept)
 {
     const uint64_t removed = object_count(list) - kept;
-    if (removed > kept) {
+    if (removed > kept * (object_takes_span(list, removed) ? COPY_COST : 1)) {
         keep_by_copy(x, list, from, kept);
         return;
     }
-    for (uint64_t i = 0; i < from; i++)
-        list_drop(list, LIST_LEFT);
-    while (object_count(list) > kept)
-        list_drop(list, LIST_RIGHT);
+    list_drop_some(list, LIST_LEFT, from);
+    list_drop_some(list, LIST_RIGHT, removed - from);
 }
 
 /* LTRIM key start stop: keeps only these */

@@ -555,8 +555,11 @@ void rdb_stream_restore(const struct rdb_stream *from, uint32_t level, struct st
     s->level = level;
     stream_create(s);
     s->last_node = STREAM_ID_MIN;
-    for (size_t i = 0; i < from->node_count; i++) {
+    for (size_t i = 0, entry = 0; i < from->node_count; i++) {
         struct stream_node n = from->nodes[i];
+        n.value_bytes = 0;
+        for (uint32_t j = 0; j < n.count; j++)
+            n.value_bytes += from->entries[entry++].row.size;
         n.before = s->last_node;
         stream_node_put(s, &n);
     }

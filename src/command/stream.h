@@ -71,17 +71,25 @@ void stream_touched(struct stream *s);
 
 /* --- nodes ------------------------------------------------------------------------------------ */
 
-/* As a row: last:16 bytes:8 count:4 deleted:4 before:16, then the names of the first entry's
- * fields, which later entries with the same ones do not repeat in Redis's listpack. */
+/* Feature level from which on a node knows value_bytes, so that trimming reads no entries. */
+#define STREAM_LEVEL_SIZED 8
+
+/* As a row: last:16 bytes:4 value_bytes:4 count:4 deleted:4 before:16, then the names of the first
+ * entry's fields, which later entries with the same ones do not repeat in Redis's listpack. */
 struct stream_node {
     struct stream_id first, last; /* entries there ever were */
     uint64_t bytes;               /* of the listpack, but for its head, count and deleted */
+    uint64_t value_bytes;         /* of its entries' rows; 0: unknown, as after a deletion */
     uint32_t count, deleted;
     struct stream_id before;      /* the node that was last when this one began; may be gone */
     struct bytes names;           /* borrowed from the row, or a buffer */
 };
 /* A new one's before is s->last_node, which it becomes then itself. */
 void stream_node_put(struct stream *s, const struct stream_node *n);
+void stream_node_delete(struct stream *s, const struct stream_node *n);
+/* The node in which entry id is or would be, from a copy of its row. */
+bool stream_node_find(struct stream *s, struct stream_id id, struct stream_node *n,
+                      struct buf *row);
 /* The next one of a cursor over SPACE_NODE. */
 bool stream_node_next(struct object_cursor *cursor, struct stream_node *n);
 
@@ -90,6 +98,8 @@ bool stream_node_next(struct object_cursor *cursor, struct stream_node *n);
 /* Adds the pairs args[first] .. to the end, under id, which is higher than last. */
 void stream_append(struct exec *x, struct stream *s, struct stream_id id, uint32_t first);
 bool stream_delete(struct stream *s, struct stream_id id);
+/* The first entry from id on becomes first; before it there is none. */
+void stream_find_first(struct stream *s, struct stream_id id);
 /* Whether entry id is there; *value: its row, borrowed until the next change. */
 bool stream_entry(struct stream *s, struct stream_id id, struct bytes *value);
 /* How many entries there are behind id, by whole nodes, so that it may be some more; stops counting

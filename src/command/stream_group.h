@@ -87,7 +87,7 @@ bool group_find(struct stream *s, struct bytes name, struct stream_group *g);
 void group_create(struct stream *s, struct stream_group *g);
 /* Writes back what was changed, counts of pending ones too. */
 void group_save(struct stream *s, struct stream_group *g);
-/* Deletes it and what hangs on it: pending ones and consumers one by one. */
+/* Deletes it and what hangs on it: pending ones and consumers. */
 void group_destroy(struct stream *s, struct stream_group *g);
 
 /* All groups by name; g->name is borrowed until the next step. */

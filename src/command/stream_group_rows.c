@@ -3,6 +3,7 @@
 #include "base/panic.h"
 #include "command/stream_numbers.h"
 #include "keyspace/object_run.h"
+#include "keyspace/object_span.h"
 
 #define CONSUMER_SIZE 16
 
@@ -135,19 +136,40 @@ static uint64_t delete_numbered(struct stream *s, uint8_t space, uint64_t number
     return count;
 }
 
+/* The same for count rows of pending entries, each of row_size bytes beside the number. */
+static void delete_pending(struct stream *s, uint8_t space, uint64_t number, uint64_t count,
+                           size_t row_size)
+{
+    if (!object_takes_span(&s->object, count)) {
+        const uint64_t deleted = delete_numbered(s, space, number);
+        CHECK(deleted == count);
+        return;
+    }
+    uint8_t last[NUMBERED_ID_MAX];
+    const struct object_span span = {
+        .space = space,
+        .first = bytes_of(last, number_size(number)),
+        .last = numbered_id(last, number, STREAM_ID_MAX), /* above all places in time, too */
+        .count = count,
+        .bytes = count * (number_size(number) + row_size),
+    };
+    object_del_span(&s->object, &span);
+}
+
 void group_destroy(struct stream *s, struct stream_group *g)
 {
     struct consumer_cursor cursor;
     struct stream_consumer c;
     settle(s, g);
-    const uint64_t pending = delete_numbered(s, SPACE_PENDING, g->number);
-    CHECK(pending == g->pending);
+    delete_pending(s, SPACE_PENDING, g->number, g->pending,
+                   STREAM_ID_SIZE + (g->times.is_on ? PENDING_SIZE_TIMED : PENDING_SIZE));
     if (g->times.is_on)
-        delete_numbered(s, SPACE_PENDING_BY_TIME, g->number);
+        delete_pending(s, SPACE_PENDING_BY_TIME, g->number, g->pending,
+                       PLACE_SIZE + STREAM_ID_SIZE);
     consumer_walk(&s->object, g, &cursor);
     while (consumer_next(&cursor, &c)) {
         uint8_t key[NUMBER_MAX];
-        delete_numbered(s, SPACE_PENDING_BY_CONSUMER, c.number);
+        delete_pending(s, SPACE_PENDING_BY_CONSUMER, c.number, c.pending, STREAM_ID_SIZE);
         object_del(&s->object, SPACE_CONSUMER, bytes_of(key, put_number(key, c.number)));
     }
     consumer_walk_end(&cursor);

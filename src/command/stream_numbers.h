@@ -8,6 +8,7 @@
 #include "command/stream_group.h"
 
 #define NUMBER_MAX 9 /* bytes */
+#define PLACE_SIZE 17 /* behind the number in a subkey of SPACE_PENDING_BY_TIME */
 #define NUMBERED_ID_MAX (NUMBER_MAX + STREAM_ID_SIZE)
 
 static inline size_t put_number(uint8_t *to, uint64_t number)

@@ -6,7 +6,6 @@
 
 /* --- by time ---------------------------------------------------------------------------------- */
 
-#define PLACE_SIZE 17
 #define PLACE_MAX (NUMBER_MAX + PLACE_SIZE)
 
 /* Times before 1970 are there too (RESTORE): in order with their sign turned round. */

@@ -240,7 +240,8 @@ static void node_decode(struct bytes subkey, struct bytes value, struct stream_n
     CHECK(value.size >= NODE_SIZE);
     n->first = stream_id_decode(subkey);
     n->last = stream_id_decode(bytes_of(value.data, STREAM_ID_SIZE));
-    n->bytes = get_le64(bytes_data(value) + 16);
+    n->bytes = get_le32(bytes_data(value) + 16);
+    n->value_bytes = get_le32(bytes_data(value) + 20);
     n->count = get_le32(bytes_data(value) + 24);
     n->deleted = get_le32(bytes_data(value) + 28);
     n->before = stream_id_decode(bytes_of(bytes_data(value) + 32, STREAM_ID_SIZE));
@@ -253,7 +254,10 @@ void stream_node_put(struct stream *s, const struct stream_node *n)
     struct buf value = {0};
     uint8_t *to = buf_reserve(&value, NODE_SIZE + n->names.size);
     stream_id_encode(n->last, to);
-    put_le64(to + 16, n->bytes);
+    const bool is_sized = s->level >= STREAM_LEVEL_SIZED && n->deleted == 0 &&
+                          n->value_bytes <= UINT32_MAX;
+    put_le32(to + 16, (uint32_t)n->bytes);
+    put_le32(to + 20, is_sized ? (uint32_t)n->value_bytes : 0);
     put_le32(to + 24, n->count);
     put_le32(to + 28, n->deleted);
     stream_id_encode(n->before, to + 32);
@@ -282,8 +286,7 @@ static void node_keep(struct bytes subkey, struct bytes value, struct stream_nod
     node_decode(subkey, buf_bytes(row), n);
 }
 
-/* The node in which entry id is or would be, from a copy of its row. */
-static bool node_find(struct stream *s, struct stream_id id, struct stream_node *n,
+bool stream_node_find(struct stream *s, struct stream_id id, struct stream_node *n,
                       struct buf *row)
 {
     uint8_t key[STREAM_ID_SIZE];
@@ -314,7 +317,7 @@ static bool node_find_last(struct stream *s, struct stream_node *n, struct buf *
 
 /* Where the last node goes, the one before it is found by its row, not by a walk over all that were
  * deleted between them. */
-static void node_delete(struct stream *s, const struct stream_node *n)
+void stream_node_delete(struct stream *s, const struct stream_node *n)
 {
     uint8_t key[STREAM_ID_SIZE];
     struct buf row = {0};
@@ -324,7 +327,7 @@ static void node_delete(struct stream *s, const struct stream_node *n)
     s->node_count--;
     if (stream_id_compare(n->first, s->last_node) != 0)
         return;
-    s->last_node = node_find(s, n->before, &before, &row) ? before.first : STREAM_ID_MIN;
+    s->last_node = stream_node_find(s, n->before, &before, &row) ? before.first : STREAM_ID_MIN;
     buf_clear(&row);
     CHECK(s->node_count == 0 || stream_id_compare(s->last_node, STREAM_ID_MIN) != 0);
 }
@@ -439,7 +442,7 @@ static void node_begin(struct stream *s, struct stream_id id, const struct pairs
 }
 
 static void count_in_node(struct exec *x, struct stream *s, struct stream_id id,
-                          const struct pairs *p)
+                          const struct pairs *p, size_t value_size)
 {
     struct buf row = {0};
     struct stream_node n;
@@ -449,6 +452,8 @@ static void count_in_node(struct exec *x, struct stream *s, struct stream_id id,
     else
         same = has_names(p, n.names);
     n.bytes += entry_listpack_bytes(&n, id, p, same);
+    if (n.count == 0 || n.value_bytes > 0)
+        n.value_bytes += value_size;
     n.count++;
     n.last = id;
     stream_node_put(s, &n);
@@ -467,7 +472,7 @@ void stream_append(struct exec *x, struct stream *s, struct stream_id id, uint32
     for (uint32_t i = 0; i < p.count; i++)
         to = put_sized(to, p.args[i]);
     object_put_new(&s->object, SPACE_ENTRY, stream_id_encode(id, key), bytes_of(row, size));
-    count_in_node(x, s, id, &p);
+    count_in_node(x, s, id, &p, size);
     if (object_count(&s->object) == 1)
         s->first = id;
     s->last = id;
@@ -476,8 +481,7 @@ void stream_append(struct exec *x, struct stream *s, struct stream_id id, uint32
     object_ask(&s->object, SPACE_ENTRY, stream_id_encode(next, key));
 }
 
-/* The first entry from id on becomes first; before it there is none. */
-static void find_first(struct stream *s, struct stream_id id)
+void stream_find_first(struct stream *s, struct stream_id id)
 {
     uint8_t key[STREAM_ID_SIZE];
     struct object_cursor cursor;
@@ -499,18 +503,18 @@ bool stream_delete(struct stream *s, struct stream_id id)
     struct buf row = {0};
     if (!object_del(&s->object, SPACE_ENTRY, stream_id_encode(id, key)))
         return false;
-    const bool has_node = node_find(s, id, &n, &row);
+    const bool has_node = stream_node_find(s, id, &n, &row);
     CHECK(has_node);
     CHECK(n.count > 0);
     n.count--;
     n.deleted++;
     if (n.count == 0)
-        node_delete(s, &n);
+        stream_node_delete(s, &n);
     else
         stream_node_put(s, &n);
     buf_clear(&row);
     if (stream_id_compare(id, s->first) == 0)
-        find_first(s, id);
+        stream_find_first(s, id);
     return true;
 }
 
@@ -549,7 +553,7 @@ uint64_t stream_count_behind(struct stream *s, struct stream_id id, uint64_t mos
     struct buf row = {0};
     uint8_t key[STREAM_ID_SIZE];
     uint64_t found = 0;
-    const bool has_node = node_find(s, stream_id_max(id, s->first), &n, &row);
+    const bool has_node = stream_node_find(s, stream_id_max(id, s->first), &n, &row);
     buf_clear(&row);
     if (!has_node)
         return 0;
@@ -601,77 +605,4 @@ void reply_stream_range(struct exec *x, struct stream *s, const struct stream_ra
     }
     object_cursor_close(&cursor);
     reply_array_end(x, begun, count);
-}
-
-/* --- trimming --------------------------------------------------------------------------------- */
-
-static bool is_short_enough(const struct stream *s, const struct stream_trim *t)
-{
-    return t->by == TRIM_MAXLEN && object_count(&s->object) <= t->maxlen;
-}
-
-bool stream_trim_takes(const struct stream *s, const struct stream_trim *t, struct stream_id id)
-{
-    return t->by == TRIM_MAXLEN ? !is_short_enough(s, t) : stream_id_compare(id, t->minid) < 0;
-}
-
-bool stream_trim_takes_node(const struct stream *s, const struct stream_trim *t,
-                            const struct stream_node *n)
-{
-    return t->by == TRIM_MAXLEN ? object_count(&s->object) - n->count >= t->maxlen
-                                : stream_id_compare(n->last, t->minid) < 0;
-}
-
-/* Deletes the first entries: count of them, or, where that is 0, those that t wants. */
-static uint64_t delete_first(struct stream *s, const struct stream_trim *t, uint64_t count)
-{
-    uint8_t key[STREAM_ID_SIZE];
-    struct object_cursor cursor;
-    struct bytes subkey, value;
-    uint64_t deleted = 0;
-    object_seek(&s->object, &cursor, SPACE_ENTRY, stream_id_encode(s->first, key), FORWARD);
-    s->first = STREAM_ID_MIN;
-    while (object_next(&cursor, &subkey, &value)) {
-        const struct stream_id id = stream_id_decode(subkey);
-        if (count > 0 ? deleted == count : !stream_trim_takes(s, t, id)) {
-            s->first = id;
-            break;
-        }
-        object_del(&s->object, SPACE_ENTRY, stream_id_encode(id, key));
-        deleted++;
-    }
-    object_cursor_close(&cursor);
-    return deleted;
-}
-
-/* Node by node from the first one on, as Redis: whole ones go, a part of one only if exact. */
-uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
-{
-    struct buf row = {0};
-    struct stream_node n;
-    uint64_t deleted = 0;
-    while (!is_short_enough(s, t) && node_find(s, s->first, &n, &row)) {
-        if (t->limit > 0 && deleted + n.count > t->limit)
-            break;
-        if (stream_trim_takes_node(s, t, &n)) {
-            const uint64_t gone = delete_first(s, t, n.count);
-            CHECK(gone == n.count);
-            deleted += gone;
-            node_delete(s, &n);
-            continue;
-        }
-        if (t->approximate)
-            break;
-        const uint64_t gone = delete_first(s, t, 0);
-        n.count -= (uint32_t)gone;
-        n.deleted += (uint32_t)gone;
-        deleted += gone;
-        if (n.count == 0)
-            node_delete(s, &n);
-        else if (gone > 0)
-            stream_node_put(s, &n);
-        break;
-    }
-    buf_clear(&row);
-    return deleted;
 }

@@ -11,6 +11,7 @@
 #include "command/table.h"
 #include "command/zset.h"
 #include "keyspace/object_run.h"
+#include "keyspace/object_span.h"
 
 #define OFFSET_WALKED_MAX 64 /* members; a longer way is gone by rank */
 
@@ -522,6 +523,18 @@ static void delete_range(struct object *zset, const struct zset_range *range)
     zset_walk_end(&w);
 }
 
+/* The range is not empty. */
+static uint64_t first_rank(struct object *zset, const struct zset_range *range)
+{
+    struct zset_walk w;
+    zset_walk_begin(&w, zset, range, FORWARD);
+    const bool is_there = zset_walk_next(&w);
+    CHECK(is_there);
+    const uint64_t rank = object_rank(zset, SPACE_SCORE, w.subkey);
+    zset_walk_end(&w);
+    return rank;
+}
+
 static void remove_range(struct exec *x, enum zset_order by, const char *event)
 {
     struct selection s = {.range.by = by, .limit = UINT64_MAX};
@@ -537,7 +550,10 @@ static void remove_range(struct exec *x, enum zset_order by, const char *event)
             object_close(&zset);
             return;
         }
-        delete_range(&zset, &s.range);
+        if (object_takes_span(&zset, count))
+            object_del_ranks(&zset, first_rank(&zset, &s.range), count);
+        else
+            delete_range(&zset, &s.range);
         changed(x, &zset, EVENT_ZSET, event);
     }
     object_close(&zset);

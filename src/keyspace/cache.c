@@ -1,6 +1,5 @@
-/* cache.c -- rows in memory: get, put, del, savepoints, eviction. What rows, epochs and levels are
- * stands in cache_rows.h; cuts and ranges are in cache_cut.c, walks in cache_cursor.c, what small
- * ones read of the store in cache_image.c. */
+/* cache.c -- rows in memory: get, put, del, eviction. What rows, epochs and levels are stands in
+ * cache_rows.h. */
 
 #include "keyspace/cache_rows.h"
 
@@ -13,8 +12,6 @@
 #define SWEEP_PER_TURN 128  /* for void rows alone, */
 #define GONE_SHARE 4        /* this part of the table's rows is deleted: the hand takes them out */
 #define MERGE_PER_TURN 128  /* or given back, when most of the rows have gone */
-#define SAVEPOINT_ROW ((size_t)128) /* what a row takes beside its keys and values, about */
-#define UNDO_KEPT_BYTES ((size_t)1 << 20) /* memory that savepoints leave to the next */
 #define EVICT_PER_TURN_MAX (16 * EVICT_PER_TURN) /* when memory runs away */
 
 static void set_epoch(struct row *row, uint64_t epoch)
@@ -49,12 +46,6 @@ void row_free(struct cache *c, struct row *row)
     free(row);
 }
 
-static struct row *find(const struct cache *c, struct bytes key, uint32_t hash)
-{
-    struct table_slot *slot = table_find(&c->table, key, hash);
-    return row_of(table_node(slot));
-}
-
 struct cache *cache_new(struct kv *kv, size_t size_bytes)
 {
     struct cache *c = xcalloc(1, sizeof(*c));
@@ -81,30 +72,18 @@ static void free_rows(struct cache *c)
     level_clear(&c->level);
 }
 
-/* The cut, if one runs, becomes an orphan: it keeps its rows and the bytes of its ranges. */
+/* The cut, if one runs, becomes an orphan: it keeps its rows. */
 static void forget_all(struct cache *c)
 {
     CHECK(c->savepoint_epoch == 0);
     if (c->cut != NULL && c->cut->is_ingested)
         cache_clean_some(c, SIZE_MAX);
     free_rows(c);
-    struct range *ranges = c->ranges;
-    const size_t range_count = c->range_count;
-    c->ranges = NULL;
-    c->range_count = 0;
-    c->range_epoch = 0;
-    if (c->cut != NULL) {
+    ranges_clear(&c->ranges);
+    c->range_epoch = c->range_lap = 0;
+    if (c->cut != NULL)
         c->cut->is_orphan = true;
-        c->cut->orphan_ranges = ranges;
-        c->cut->orphan_range_count = range_count;
-        c->cut = NULL;
-    } else {
-        for (size_t i = 0; i < range_count; i++) {
-            buf_clear(&ranges[i].from);
-            buf_clear(&ranges[i].to);
-        }
-        free(ranges);
-    }
+    c->cut = NULL;
     gaps_clear(&c->gaps);
     c->bytes = c->dirty_bytes = c->frozen_bytes = 0;
     c->hand = 0;
@@ -189,22 +168,28 @@ static bool store_counts(const struct cache *c, struct bytes key, uint32_t hash)
            cache_range_above_store(c, key) == NULL;
 }
 
-/* Reads a row that the table does not have, and keeps it there. NULL: it is absent; this is kept,
- * as a row, when the store was asked for it before. */
-static struct row *load(struct cache *c, struct bytes key, uint32_t hash)
+bool cache_read_store(struct cache *c, struct bytes key, uint32_t hash)
 {
-    if (!store_counts(c, key, hash))
-        return NULL;
+    if (!cache_store_may_have(c, hash) || is_fresh_item(c, key))
+        return false;
     struct error e;
     c->misses++;
     const enum status status = kv_get(c->kv, key, &c->loaded, &e);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND)
         cache_read_failed(&e);
-    if (status == STATUS_NOT_FOUND && !is_asked_again(c, hash))
+    return status == STATUS_OK;
+}
+
+struct row *row_load(struct cache *c, struct bytes key, uint32_t hash)
+{
+    if (!store_counts(c, key, hash))
         return NULL;
-    const struct bytes value = status == STATUS_OK ? buf_bytes(&c->loaded) : BYTES_NONE;
+    const bool is_there = cache_read_store(c, key, hash);
+    if (!is_there && !is_asked_again(c, hash))
+        return NULL;
+    const struct bytes value = is_there ? buf_bytes(&c->loaded) : BYTES_NONE;
     struct row *row = row_keep(c, key, hash, value.size);
-    row->is_absent = status == STATUS_NOT_FOUND;
+    row->is_absent = !is_there;
     if (value.size > 0)
         memcpy(row_value(row), value.data, value.size);
     if (!row->is_absent)
@@ -215,12 +200,12 @@ static struct row *load(struct cache *c, struct bytes key, uint32_t hash)
 bool cache_get(struct cache *c, struct bytes key, struct bytes *value)
 {
     const uint32_t hash = table_hash(key);
-    struct row *row = find(c, key, hash);
+    struct row *row = row_find(c, key, hash);
     if (row != NULL) {
         c->hits++;
         row->is_used = true;
     } else {
-        row = load(c, key, hash);
+        row = row_load(c, key, hash);
     }
     if (row == NULL || row->is_absent || row_is_void(c, row)) {
         *value = BYTES_NONE;
@@ -257,7 +242,7 @@ bool cache_guess(const struct cache *c, uint32_t asked, struct bytes *key, struc
 bool cache_lacks(const struct cache *c, struct bytes key)
 {
     const uint32_t hash = table_hash(key);
-    return c->size_bytes > 0 && find(c, key, hash) == NULL && store_counts(c, key, hash);
+    return c->size_bytes > 0 && row_find(c, key, hash) == NULL && store_counts(c, key, hash);
 }
 
 bool cache_seems_to_lack(const struct cache *c, uint32_t asked)
@@ -272,7 +257,7 @@ bool cache_has_all(const struct cache *c)
 
 bool cache_peek(const struct cache *c, struct bytes key, struct bytes *value)
 {
-    const struct row *row = find(c, key, table_hash(key));
+    const struct row *row = row_find(c, key, table_hash(key));
     if (row == NULL || row->is_absent || row_is_void(c, row))
         return false;
     *value = bytes_of(row_value(row), row->value_size);
@@ -423,46 +408,11 @@ static struct row *row_to_change(struct cache *c, struct bytes key, size_t value
     return row;
 }
 
-static void note_made(struct cache *c, size_t more, size_t less)
-{
-    c->savepoint_made += more;
-    c->savepoint_made -= less;
-    c->savepoint_peak = MAX(c->savepoint_peak, c->savepoint_made);
-}
-
-/* value_size: of what the row is about to hold, 0 when it goes. */
-static void remember(struct cache *c, struct bytes key, size_t value_size)
-{
-    const uint32_t hash = table_hash(key);
-    struct row *row = find(c, key, hash);
-    if (row != NULL && row_is_dirty(c, row) && row_epoch(row) >= c->savepoint_epoch) {
-        c->savepoint_bytes += value_size;
-        c->savepoint_bytes -= row->value_size;
-        note_made(c, value_size, row->value_size);
-        return; /* is remembered as it was before its first change */
-    }
-    c->savepoint_bytes += SAVEPOINT_ROW + 2 * key.size + value_size;
-    if (row == NULL)
-        row = load(c, key, hash);
-    const bool is_there = row != NULL && !row->is_absent && !row_is_void(c, row);
-    const size_t begun = c->undo.size, old_size = is_there ? row->value_size : 0;
-    buf_append_u8(&c->undo, is_there);
-    buf_append_le32(&c->undo, (uint32_t)key.size);
-    buf_append_bytes(&c->undo, key);
-    if (is_there) {
-        buf_append_le32(&c->undo, row->value_size);
-        buf_append(&c->undo, row_value(row), row->value_size);
-        c->savepoint_bytes += row->value_size;
-    }
-    buf_append_le64(&c->undo, c->undo.size - begun);
-    note_made(c, key.size + value_size + old_size, 0);
-}
-
 static void before_change(struct cache *c, struct bytes key, size_t value_size)
 {
     CHECK(!c->read_only);
     if (c->savepoint_epoch != 0)
-        remember(c, key, value_size);
+        savepoint_note_row(c, key, value_size);
 }
 
 void cache_put(struct cache *c, struct bytes key, struct bytes value)
@@ -492,85 +442,6 @@ void cache_del(struct cache *c, struct bytes key)
     row->is_absent = true;
     c->gone_rows++;
     end_change(c, row, &change);
-}
-
-/* --- savepoints ------------------------------------------------------------------------------ */
-
-void cache_savepoint_begin(struct cache *c)
-{
-    CHECK(c->savepoint_count < CACHE_SAVEPOINTS_MAX);
-    if (c->savepoint_count == 0) {
-        CHECK(c->undo.size == 0);
-        c->savepoint_bytes = c->savepoint_made = c->savepoint_peak = 0;
-    }
-    c->savepoint_epoch = ++c->epoch;
-    c->savepoints[c->savepoint_count++] =
-        (struct savepoint){c->savepoint_epoch, c->undo.size, c->savepoint_bytes,
-                           c->savepoint_made};
-}
-
-size_t cache_savepoint_bytes(const struct cache *c)
-{
-    CHECK(c->savepoint_count > 0);
-    return c->savepoint_bytes - c->savepoints[c->savepoint_count - 1].bytes;
-}
-
-size_t cache_savepoint_peak(const struct cache *c)
-{
-    return c->savepoint_peak;
-}
-
-/* The one around it, if there is one, goes on. */
-static struct savepoint *leave_savepoint(struct cache *c)
-{
-    struct savepoint *outer =
-        --c->savepoint_count == 0 ? NULL : &c->savepoints[c->savepoint_count - 1];
-    c->savepoint_epoch = outer == NULL ? 0 : outer->epoch;
-    if (outer == NULL && c->undo.capacity > UNDO_KEPT_BYTES)
-        buf_clear(&c->undo);
-    else if (outer == NULL)
-        buf_reset(&c->undo);
-    return outer;
-}
-
-void cache_savepoint_end(struct cache *c)
-{
-    CHECK(c->savepoint_count > 0);
-    leave_savepoint(c);
-}
-
-/* The last row of undo gets back what it was. */
-static void undo_last(struct cache *c)
-{
-    struct reader r;
-    const size_t end = c->undo.size - sizeof(uint64_t);
-    const size_t size = get_le64(buf_data(&c->undo) + end);
-    CHECK(size <= end);
-    reader_init(&r, bytes_of(buf_data(&c->undo) + end - size, size));
-    const bool is_there = reader_u8(&r);
-    const struct bytes key = reader_bytes(&r, reader_le32(&r));
-    if (is_there)
-        cache_put(c, key, reader_bytes(&r, reader_le32(&r)));
-    else
-        cache_del(c, key);
-    CHECK(!r.failed);
-    buf_truncate(&c->undo, end - size);
-}
-
-/* Backwards: a row stands in undo once for each savepoint in which it changed, and again when one
- * within it was rolled back. */
-void cache_savepoint_roll_back(struct cache *c)
-{
-    CHECK(c->savepoint_count > 0);
-    const struct savepoint begun = c->savepoints[c->savepoint_count - 1];
-    c->savepoint_epoch = 0;
-    while (c->undo.size > begun.undo_size)
-        undo_last(c);
-    c->savepoint_bytes = begun.bytes;
-    c->savepoint_made = begun.made;
-    struct savepoint *outer = leave_savepoint(c);
-    if (outer != NULL) /* rows that were just put back are remembered anew when they change */
-        outer->epoch = c->savepoint_epoch = ++c->epoch;
 }
 
 /* --- eviction -------------------------------------------------------------------------------- */
@@ -614,20 +485,13 @@ static void evict_bucket(struct cache *c, bool is_short)
     if (++c->hand >= table_bucket_count(&c->table)) {
         c->hand = 0;
         c->lap++;
+        cache_forget_swept_ranges(c);
     }
-}
-
-static size_t count_ranges(const struct cache *c, enum range_state state)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < c->range_count; i++)
-        count += c->ranges[i].state == state;
-    return count;
 }
 
 static bool is_sweeping(const struct cache *c)
 {
-    return count_ranges(c, RANGE_SWEEPING) > 0 || sweeps_gone_rows(c);
+    return c->lap < c->range_lap || sweeps_gone_rows(c);
 }
 
 static void evict(struct cache *c)
@@ -668,7 +532,6 @@ void cache_turn(struct cache *c)
     if (c->warmth == WARM_READING)
         cache_warm_some(c);
     evict(c);
-    cache_forget_swept_ranges(c);
     give_buckets_back(c);
 }
 
@@ -702,6 +565,6 @@ void cache_stats(const struct cache *c, struct cache_stats *stats)
         .dirty_bytes = c->dirty_bytes,
         .frozen_bytes = c->frozen_bytes,
         .size_bytes = c->size_bytes,
-        .ranges = count_ranges(c, RANGE_LIVE),
+        .ranges = cache_urgent_ranges(c),
     };
 }

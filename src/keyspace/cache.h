@@ -92,6 +92,9 @@ void cache_del(struct cache *c, struct bytes key);
  * (cache_range_room() tells how many more). For the graveyard only; not inside a savepoint. */
 void cache_del_range(struct cache *c, struct bytes from, struct bytes to);
 size_t cache_range_room(const struct cache *c);
+/* The same as cache_del() of each of the count rows in [from, to), in the time of one. The flush
+ * worker and later turns do the work. */
+void cache_del_rows(struct cache *c, struct bytes from, struct bytes to, uint64_t count);
 
 /* A walk over rows in key order within [lower, upper), dirty rows merged in, deleted ones left out.
  * Rows may be changed during the walk: the next step sees the change. Close every cursor within the
@@ -189,7 +192,8 @@ void cache_set_before_cut(struct cache *c, void (*before_cut)(void *context), vo
 
 /* Freezes the dirty rows as they are now, between two entries, without a pause. One at a time. */
 struct cache_cut *cache_cut(struct cache *c);
-/* The rows of the cut in key order, then false. For the flush worker; the first call sorts. */
+/* The rows of the cut in key order, then false. For the flush worker; the first call sorts. It
+ * reads the store that the cut was made for. */
 bool cache_cut_next(struct cache_cut *cut, struct kv_row *row);
 /* What its rows take in a file, or a little more. For the flush worker, before the first row. */
 size_t cache_cut_bytes(struct cache_cut *cut);
@@ -210,7 +214,7 @@ struct cache_stats {
     uint64_t hits, misses, evictions;
     uint64_t passed; /* deleted rows that walks came over, here and in the store */
     size_t rows, bytes, dirty_rows, dirty_bytes, frozen_bytes, size_bytes;
-    size_t ranges; /* dropped by cache_del_range() and in no cut yet */
+    size_t ranges; /* that should be flushed soon: of cache_del_range(), or very many */
 };
 void cache_stats(const struct cache *c, struct cache_stats *stats);
 

@@ -13,6 +13,7 @@
 #include "base/encode.h"
 
 #define GROUP_KEY offsetof(struct group, key)
+#define AHEAD 6 /* rows that a walk prefetches: they lie all over the memory */
 #define ROW_KEY offsetof(struct row, key)
 
 static struct level *level_at(struct cache *c, int i)
@@ -264,6 +265,9 @@ static void step(struct cache_cursor *cursor, int i)
     if (is_found) {
         w->chunk = p.chunk;
         w->slot = p.slot;
+        const size_t ahead = cursor->direction == FORWARD ? p.slot + AHEAD : p.slot - AHEAD;
+        if (ahead < rows->chunks[p.chunk]->count)
+            node_ask(rows->chunks[p.chunk]->items[ahead].node);
         return;
     }
     const struct bytes key = bytes_of(w->group->key, w->group->node.key_size);
@@ -316,16 +320,16 @@ static struct bytes below_value(const struct cache_cursor *cursor)
                              : kv_iterator_value(cursor->below);
 }
 
-/* To the last row <= key; from_end(): to the last of all. */
+/* To the last row <= key; an empty key: to the last of all. */
 static void below_seek_back(struct cache_cursor *cursor, struct bytes key)
 {
+    const bool to_last = key.size == 0 && from_end(cursor);
     if (!cursor->has_image) {
-        below_check(cursor, from_end(cursor) ? kv_iterator_last(cursor->below)
-                                             : kv_iterator_seek_back(cursor->below, key));
+        below_check(cursor, to_last ? kv_iterator_last(cursor->below)
+                                    : kv_iterator_seek_back(cursor->below, key));
         return;
     }
-    cursor->image.at = from_end(cursor) ? cursor->image.count
-                                        : cache_image_seek(&cursor->image, key);
+    cursor->image.at = to_last ? cursor->image.count : cache_image_seek(&cursor->image, key);
     const bool is_key = cursor->image.at < cursor->image.count &&
                         bytes_equal(below_key(cursor), key);
     if (is_key)
@@ -389,9 +393,12 @@ static bool below_peek(struct cache_cursor *cursor, struct bytes *key)
         if (r == NULL)
             return true;
         if (cursor->direction == FORWARD)
-            below_seek(cursor, buf_bytes(&r->to));
-        else
+            below_seek(cursor, r->to);
+        else if (bytes_equal(*key, r->from))
             below_step(cursor);
+        else
+            below_seek_back(cursor, r->from);
+        cursor->below_passed += GAP_ROWS; /* after the flush these rows are tombstones */
     }
     return false;
 }

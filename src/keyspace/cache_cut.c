@@ -1,9 +1,4 @@
-/* cache_cut.c -- levels of dirty rows, cuts, and range tombstones.
- *
- *   RANGES   del_range         cut           clean              the hand's next full lap
- *            -------> LIVE ---------> FROZEN ----> SWEEPING --------------------> forgotten
- *
- * LIVE and FROZEN hide the store's rows; all three make older rows in the table void. */
+/* cache_cut.c -- levels of dirty rows, and cuts. */
 
 #include "keyspace/cache_rows.h"
 
@@ -12,7 +7,6 @@
 #include "base/encode.h"
 
 #define GROUP_KEY offsetof(struct group, key)
-#define ROW_OVERHEAD 16 /* of a row in a file: sizes, its number, its share of index and filter */
 #define PART_COST ((size_t)32) /* of a pile's part or a bucket of groups, in rows that are freed */
 
 /* --- levels ---------------------------------------------------------------------------------- */
@@ -95,6 +89,7 @@ void level_add(struct level *l, struct row *row)
 static void add_to_group(struct level *l, struct group *group, struct row *row)
 {
     sorted_add(&group->rows, &row->node);
+    sorted_keep_up(&group->rows, offsetof(struct row, key));
     if (!group->is_unordered)
         return;
     group->is_unordered = false;
@@ -165,73 +160,6 @@ void cache_sort(struct cache *c, struct bytes key)
         sorted_settle(&group->rows, offsetof(struct row, key));
 }
 
-/* --- range tombstones ------------------------------------------------------------------------ */
-
-static bool covers(struct bytes from, struct bytes to, struct bytes key)
-{
-    return bytes_compare(from, key) <= 0 && bytes_compare(key, to) < 0;
-}
-
-bool cache_range_voids(const struct cache *c, const struct row *row)
-{
-    for (size_t i = 0; i < c->range_count; i++) {
-        const struct range *r = &c->ranges[i];
-        if (row_epoch(row) <= r->epoch &&
-            covers(buf_bytes(&r->from), buf_bytes(&r->to), row_key(row)))
-            return true;
-    }
-    return false;
-}
-
-const struct range *cache_range_above_store(const struct cache *c, struct bytes key)
-{
-    for (size_t i = 0; i < c->range_count; i++) {
-        const struct range *r = &c->ranges[i];
-        if (r->state != RANGE_SWEEPING && covers(buf_bytes(&r->from), buf_bytes(&r->to), key))
-            return r;
-    }
-    return NULL;
-}
-
-size_t cache_range_room(const struct cache *c)
-{
-    return CACHE_RANGES_MAX - c->range_count;
-}
-
-void cache_del_range(struct cache *c, struct bytes from, struct bytes to)
-{
-    CHECK(!c->read_only);
-    CHECK(c->savepoint_epoch == 0);
-    CHECK(c->range_count < CACHE_RANGES_MAX);
-    CHECK(bytes_compare(from, to) < 0);
-    c->ranges = xrealloc(c->ranges, (c->range_count + 1) * sizeof(struct range));
-    struct range *r = &c->ranges[c->range_count++];
-    *r = (struct range){.epoch = c->epoch, .state = RANGE_LIVE};
-    buf_append_bytes(&r->from, from);
-    buf_append_bytes(&r->to, to);
-    c->range_epoch = c->epoch++;
-}
-
-static void range_clear(struct range *r)
-{
-    buf_clear(&r->from);
-    buf_clear(&r->to);
-}
-
-void cache_forget_swept_ranges(struct cache *c)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < c->range_count; i++) {
-        struct range *r = &c->ranges[i];
-        if (r->state == RANGE_SWEEPING && c->lap >= r->lap)
-            range_clear(r);
-        else
-            c->ranges[kept++] = *r;
-    }
-    c->range_count = kept;
-    c->range_epoch = kept == 0 ? 0 : c->ranges[kept - 1].epoch;
-}
-
 /* --- cuts ------------------------------------------------------------------------------------ */
 
 void cache_set_before_cut(struct cache *c, void (*before_cut)(void *context), void *context)
@@ -242,16 +170,16 @@ void cache_set_before_cut(struct cache *c, void (*before_cut)(void *context), vo
 
 static void freeze_ranges(struct cache *c, struct cache_cut *cut)
 {
-    cut->ranges = xcalloc(c->range_count, sizeof(*cut->ranges));
-    cut->kv_ranges = xcalloc(c->range_count, sizeof(*cut->kv_ranges));
-    for (size_t i = 0; i < c->range_count; i++) {
-        struct range *r = &c->ranges[i];
-        if (r->state != RANGE_LIVE)
-            continue;
-        r->state = RANGE_FROZEN;
-        const struct bytes from = buf_bytes(&r->from), to = buf_bytes(&r->to);
-        cut->ranges[cut->range_count] = (struct cut_range){from, to, r->epoch};
-        cut->kv_ranges[cut->range_count++] = (struct kv_range){from, to};
+    cut->tombstones.kv = c->kv;
+    cut->graves = xcalloc(c->ranges.count, sizeof(*cut->graves));
+    for (size_t i = 0; i < c->ranges.count; i++)
+        if (c->ranges.all[i].epoch > c->clean_epoch)
+            ranges_add(&cut->ranges, c->ranges.all[i]);
+    for (size_t i = 0; i < cut->ranges.count; i++) {
+        const struct range *r = &cut->ranges.all[i];
+        cut->bytes += r->file_bytes;
+        if (r->file_bytes == 0)
+            cut->graves[cut->grave_count++] = (struct kv_range){r->from, r->to};
     }
 }
 
@@ -279,12 +207,7 @@ struct cache_cut *cache_cut(struct cache *c)
 /* A row older than a range of its own cut is not to be written behind it. */
 static bool is_void_in_cut(const struct cache_cut *cut, const struct row *row)
 {
-    for (size_t i = 0; i < cut->range_count; i++) {
-        const struct cut_range *r = &cut->ranges[i];
-        if (row_epoch(row) <= r->epoch && covers(r->from, r->to, row_key(row)))
-            return true;
-    }
-    return false;
+    return ranges_find(&cut->ranges, row_key(row), row_epoch(row), UINT64_MAX) != NULL;
 }
 
 static void sort_cut(struct cache_cut *cut)
@@ -298,10 +221,11 @@ static void sort_cut(struct cache_cut *cut)
             if (row_is_gone(row) || is_void_in_cut(cut, row))
                 continue;
             cut_order_add(&cut->order, row);
-            cut->bytes += ROW_OVERHEAD + row->node.key_size;
+            cut->bytes += FILE_ROW_OVERHEAD + row->node.key_size;
             cut->bytes += row->is_absent ? 0 : row->value_size;
         }
     cut_order_sort(&cut->order);
+    cut->next = cut_order_next(&cut->order);
 }
 
 size_t cache_cut_bytes(struct cache_cut *cut)
@@ -315,7 +239,17 @@ bool cache_cut_next(struct cache_cut *cut, struct kv_row *row)
 {
     if (!cut->is_sorted)
         sort_cut(cut);
-    const struct row *r = cut_order_next(&cut->order);
+    const struct row *r = cut->next;
+    struct bytes key;
+    if (cut_peek_tombstone(cut, &key)) {
+        const int order = r == NULL ? -1 : bytes_compare(key, row_key(r));
+        if (order <= 0)
+            cut_take_tombstone(cut);
+        if (order < 0) {
+            *row = (struct kv_row){.key = key, .deleted = true};
+            return true;
+        }
+    }
     if (r == NULL) {
         cut_order_clear(&cut->order); /* here: giving back so much takes a millisecond */
         return false;
@@ -325,24 +259,24 @@ bool cache_cut_next(struct cache_cut *cut, struct kv_row *row)
         .value = r->is_absent ? BYTES_NONE : bytes_of(row_value(r), r->value_size),
         .deleted = r->is_absent,
     };
+    cut->next = cut_order_next(&cut->order);
     return true;
 }
 
 const struct kv_range *cache_cut_ranges(const struct cache_cut *cut, size_t *count)
 {
-    *count = cut->range_count;
-    return cut->kv_ranges;
+    *count = cut->grave_count;
+    return cut->graves;
 }
 
 static void cut_free(struct cache_cut *cut)
 {
     level_clear(&cut->level);
     pile_clear(&cut->replaced);
-    for (size_t i = 0; i < cut->orphan_range_count; i++)
-        range_clear(&cut->orphan_ranges[i]);
-    free(cut->orphan_ranges);
-    free(cut->ranges);
-    free(cut->kv_ranges);
+    ranges_clear(&cut->ranges);
+    free(cut->graves);
+    buf_clear(&cut->tombstones.place);
+    buf_clear(&cut->tombstones.keys);
     cut_order_clear(&cut->order);
     free(cut);
 }
@@ -370,11 +304,7 @@ void cache_clean(struct cache *c, struct cache_cut *cut)
     c->frozen_bytes = cut->replaced_bytes;
     c->ingest_epoch = c->epoch++;
     cache_sweep_gone_rows(c);
-    for (size_t i = 0; i < c->range_count; i++)
-        if (c->ranges[i].state == RANGE_FROZEN) {
-            c->ranges[i].state = RANGE_SWEEPING;
-            c->ranges[i].lap = c->lap + 2; /* one whole lap from here on */
-        }
+    cache_sweep_ranges(c);
 }
 
 static void end_cut(struct cache *c)
@@ -422,9 +352,6 @@ void cache_cut_abandon(struct cache *c, struct cache_cut *cut)
         }
     }
     c->frozen_bytes = 0;
-    for (size_t i = 0; i < c->range_count; i++)
-        if (c->ranges[i].state == RANGE_FROZEN)
-            c->ranges[i].state = RANGE_LIVE;
     cut_free(cut);
     c->cut = NULL;
 }

@@ -32,6 +32,7 @@
 #include "keyspace/cache_row.h"
 #include "keyspace/cut_order.h"
 #include "keyspace/gaps.h"
+#include "keyspace/ranges.h"
 #include "keyspace/sorted.h"
 #include "kv/kv.h"
 
@@ -56,22 +57,15 @@ struct level {
     uint32_t ungrouped;  /* rows on top of dirty that are in no group yet */
 };
 
-enum range_state {
-    RANGE_LIVE,     /* no cut has it yet */
-    RANGE_FROZEN,   /* in the running cut */
-    RANGE_SWEEPING, /* in the store; the clock's hand still has to pass the clean rows in it */
-};
+#define FILE_ROW_OVERHEAD 16 /* of a row in a file: sizes, number, share of index and filter */
 
-struct range {
-    struct buf from, to;
-    uint64_t epoch;
-    enum range_state state;
-    uint64_t lap; /* RANGE_SWEEPING: forgotten when the hand has begun this lap */
-};
-
-struct cut_range {
-    struct bytes from, to;
-    uint64_t epoch;
+/* The keys that the store has within the ranges of a cut, some at a time. */
+struct cut_tombstones {
+    struct kv *kv;
+    size_t range;     /* the one that is being read, */
+    struct buf place; /* from here on */
+    struct buf keys;  /* size:4 key ... */
+    size_t taken;     /* bytes of keys */
 };
 
 struct cache_cut {
@@ -81,13 +75,13 @@ struct cache_cut {
     uint64_t epoch;
     bool is_ingested; /* being freed, in slices */
     bool is_orphan;   /* the cache was reset meanwhile */
-    struct cut_range *ranges;
-    struct kv_range *kv_ranges;
-    size_t range_count;
-    struct range *orphan_ranges; /* is_orphan: they own the bytes of ranges */
-    size_t orphan_range_count;
+    struct ranges ranges;    /* copies */
+    struct kv_range *graves; /* those that become range tombstones */
+    size_t grave_count;
     size_t group_bucket; /* of the level's groups: the next to free */
-    struct cut_order order; /* the worker's */
+    struct cut_order order; /* the worker's, like all that follows */
+    const struct row *next; /* taken from order, not given yet */
+    struct cut_tombstones tombstones;
     size_t bytes;           /* of what is in order */
     bool is_sorted;
 };
@@ -106,9 +100,10 @@ struct cache {
     struct cache_cut *cut; /* running, or being freed; NULL */
     uint64_t epoch;
     uint64_t clean_epoch;   /* what was put in it, or before, is in the store */
-    struct range *ranges;
-    size_t range_count;
-    uint64_t range_epoch;   /* the newest range's; 0: there are none */
+    struct ranges ranges;
+    uint64_t range_epoch;   /* no range is newer; 0: there are none */
+    uint64_t range_lap;     /* up to this lap the hand sweeps void rows */
+    bool has_tentative_ranges;
     uint64_t ingest_epoch;  /* images of this epoch or before are stale; 0: none was ingested */
     struct gaps gaps;       /* between rows that can be seen, in any source */
     uint64_t fresh_version; /* items of this version on are not in the store */
@@ -144,16 +139,41 @@ static inline bool row_is_frozen(const struct cache *c, const struct row *row)
     return c->cut != NULL && row_epoch(row) <= c->cut->epoch && row_is_dirty(c, row);
 }
 
-bool cache_range_voids(const struct cache *c, const struct row *row);
-
 /* What the row holds counts: a value, or its absence when this is false or is_absent. */
 static inline bool row_is_void(const struct cache *c, const struct row *row)
 {
-    return row_epoch(row) <= c->range_epoch && cache_range_voids(c, row);
+    return row_epoch(row) <= c->range_epoch &&
+           ranges_find(&c->ranges, row_key(row), row_epoch(row), UINT64_MAX) != NULL;
 }
 
 /* The range, not yet in the store, that hides the store's row of key; NULL. */
-const struct range *cache_range_above_store(const struct cache *c, struct bytes key);
+static inline const struct range *cache_range_above_store(const struct cache *c, struct bytes key)
+{
+    if (c->range_epoch <= c->clean_epoch)
+        return NULL;
+    return ranges_find(&c->ranges, key, c->clean_epoch + 1, UINT64_MAX);
+}
+
+static inline struct row *row_find(const struct cache *c, struct bytes key, uint32_t hash)
+{
+    return row_of(table_node(table_find(&c->table, key, hash)));
+}
+
+/* --- ranges (cache_range.c) ------------------------------------------------------------------- */
+
+size_t cache_urgent_ranges(const struct cache *c); /* see cache_stats.ranges */
+/* A cut was ingested: the hand begins to take the rows of its ranges out. */
+void cache_sweep_ranges(struct cache *c);
+void cache_forget_swept_ranges(struct cache *c);
+/* The next key of the store that a range deletes, borrowed until the peek after it was taken. */
+bool cut_peek_tombstone(struct cache_cut *cut, struct bytes *key);
+void cut_take_tombstone(struct cache_cut *cut);
+
+/* --- savepoints (cache_savepoint.c) ----------------------------------------------------------- */
+
+/* Before a change. value_size: of what the row is about to hold, 0 when it goes. */
+void savepoint_note_row(struct cache *c, struct bytes key, size_t value_size);
+void savepoint_note_range(struct cache *c, uint64_t epoch);
 
 /* --- images (cache_image.c) ------------------------------------------------------------------- */
 
@@ -181,6 +201,11 @@ void cache_note_read(struct cache *c, uint32_t hash);
 
 /* A clean row of a key that the table does not have; its value is the caller's to write. */
 struct row *row_keep(struct cache *c, struct bytes key, uint32_t hash, size_t value_size);
+/* Reads a row that the table does not have, and keeps it there. NULL: it is absent; this is kept,
+ * as a row, when the store was asked for it before. */
+struct row *row_load(struct cache *c, struct bytes key, uint32_t hash);
+/* The store's row of a key that the table does not have, into c->loaded, whatever hides it. */
+bool cache_read_store(struct cache *c, struct bytes key, uint32_t hash);
 void row_free(struct cache *c, struct row *row);
 void level_init(struct level *l);
 void level_clear(struct level *l); /* the rows are the caller's */
@@ -199,7 +224,6 @@ void level_group_rows(struct level *l);
 /* The store cannot be read: ends the process with what to do about it. */
 void cache_read_failed(const struct error *e) __attribute__((noreturn));
 void cache_clean_some(struct cache *c, size_t limit);
-void cache_forget_swept_ranges(struct cache *c);
 void cache_sweep_gone_rows(struct cache *c);
 
 #endif

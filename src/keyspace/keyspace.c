@@ -162,6 +162,11 @@ void keyspace_write_short_rows(struct keyspace *k, bool does)
     k->writes_short_rows = does;
 }
 
+void keyspace_delete_spans(struct keyspace *k, bool does)
+{
+    k->deletes_spans = does;
+}
+
 /* --- position and time ----------------------------------------------------------------------- */
 
 struct applied keyspace_applied(const struct keyspace *k)
@@ -546,6 +551,13 @@ void keyspace_row_del(struct keyspace *k, struct bytes key)
     CHECK(k->in_entry);
     k->now_counters.digest = digest_fold(k->now_counters.digest ^ deletion, key);
     cache_del(k->cache, key);
+}
+
+void keyspace_rows_del(struct keyspace *k, struct bytes from, struct bytes to, uint64_t count)
+{
+    CHECK(k->in_entry);
+    k->now_counters.digest = digest_fold(digest_fold(k->now_counters.digest ^ count, from), to);
+    cache_del_rows(k->cache, from, to, count);
 }
 
 /* --- system rows ----------------------------------------------------------------------------- */

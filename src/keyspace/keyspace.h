@@ -48,6 +48,8 @@ void keyspace_reload(struct keyspace *k);
 struct cache *keyspace_cache(struct keyspace *k);
 /* From now on rows of keys leave out what follows from them; all nodes at the same entry. */
 void keyspace_write_short_rows(struct keyspace *k, bool does);
+/* Whether object_span.h is in force. */
+void keyspace_delete_spans(struct keyspace *k, bool does);
 
 /* --- the applied position and the clock ------------------------------------------------------ */
 

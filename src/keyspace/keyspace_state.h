@@ -47,7 +47,7 @@ struct keyspace {
     struct access *access;
     bool notes_use, counts_lookups;
     struct key_lookups lookups;
-    bool writes_short_rows;
+    bool writes_short_rows, deletes_spans;
 
     bool is_reading;
     enum due_rule due_rule;
@@ -85,6 +85,8 @@ struct database *keyspace_database_of(struct keyspace *k, uint32_t number, uint3
 /* As cache_put_space, but the digest does not know yet: call keyspace_digest_add() when filled. */
 uint8_t *keyspace_row_space(struct keyspace *k, struct bytes key, size_t value_size);
 void keyspace_digest_add(struct keyspace *k, struct bytes key, struct bytes value);
+/* cache_del_rows(), with the digest. */
+void keyspace_rows_del(struct keyspace *k, struct bytes from, struct bytes to, uint64_t count);
 
 /* A key is due at the keyspace's time. Reads note it (keyspace_met_due). */
 static inline bool deadline_is_due(const struct keyspace *k, uint64_t deadline)

@@ -1,13 +1,13 @@
 noinst_LIBRARIES += libkeyspace.a
 libkeyspace_a_SOURCES = \
 	%D%/access.h %D%/access.c %D%/table.h %D%/table.c %D%/sorted.h %D%/sorted.c \
-	%D%/gaps.h %D%/gaps.c \
+	%D%/gaps.h %D%/gaps.c %D%/ranges.h %D%/ranges.c %D%/cache_range.c %D%/cache_savepoint.c \
 	%D%/cache.h %D%/cache_row.h %D%/cache_rows.h %D%/cache.c %D%/cache_cut.c %D%/cache_cursor.c %D%/cache_image.c \
 	%D%/cache_warm.c %D%/cache_sample.c %D%/cut_order.h %D%/cut_order.c \
 	%D%/keyspace.h %D%/keyspace_state.h %D%/keyspace.c %D%/walk.c %D%/slot.c \
 	%D%/meta.h %D%/meta.c %D%/object.h %D%/object_run.h %D%/object.c %D%/object_string.c %D%/object_rows.h %D%/object_map.c \
 	%D%/object_packed.c %D%/object_rows.c %D%/object_deadline.c \
-	%D%/object_fences.c \
+	%D%/object_fences.c %D%/object_span.h %D%/object_span.c \
 	%D%/verify.h %D%/verify_rows.h %D%/verify.c %D%/verify_object.c %D%/verify_fences.c \
 	%D%/key_sizes.h %D%/key_sizes.c %D%/front.h %D%/front.c %D%/expire.h %D%/expire.c %D%/evict.h %D%/evict.c %D%/graveyard.h %D%/graveyard.c
 

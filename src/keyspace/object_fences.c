@@ -48,6 +48,7 @@ struct path {
     uint32_t at[HEIGHT_MAX];
     struct bytes lower; /* of the block; empty: -inf. Borrowed from a node's row */
     uint64_t before;    /* elements in front of the block, if asked for */
+    uint64_t count;     /* and in it, where it was found by index */
 };
 
 static bool has_fences(const struct object *o)
@@ -223,6 +224,7 @@ static void descend_to_index(struct object *o, uint64_t index, struct path *p)
         while (at < count && p->before + elements[at] <= index)
             p->before += elements[at++];
         CHECK(at < count);
+        p->count = elements[at];
         const struct entry e = entry_at(node, at);
         path_step(p, level, id, at, e);
         id = e.child;
@@ -231,8 +233,8 @@ static void descend_to_index(struct object *o, uint64_t index, struct path *p)
 
 /* --- changes ---------------------------------------------------------------------------------- */
 
-/* Counts one element more or less on the way to its block; returns the block's new count. */
-static uint64_t count_on_path(struct object *o, const struct path *p, bool more)
+/* Adds change to the counts on the way to a block; returns the block's new count. */
+static uint64_t count_on_path(struct object *o, const struct path *p, int64_t change)
 {
     uint64_t elements = 0;
     for (uint32_t level = p->height; level-- > 0;) {
@@ -243,8 +245,8 @@ static uint64_t count_on_path(struct object *o, const struct path *p, bool more)
         CHECK(place < row.size);
         memcpy(counts, row.data, row.size);
         elements = get_le64(counts + place);
-        CHECK(more || elements > 0);
-        elements = more ? elements + 1 : elements - 1;
+        CHECK((int64_t)elements + change >= 0);
+        elements += (uint64_t)change;
         put_le64(counts + place, elements);
         put_be64(key, p->ids[level]);
         rows_put_plain(o, SPACE_FENCE_COUNT, bytes_of(key, sizeof(key)),
@@ -390,7 +392,7 @@ void fences_put(struct object *o, struct bytes subkey)
     }
     struct path p;
     descend(o, subkey, false, &p);
-    const uint64_t elements = count_on_path(o, &p, true);
+    const uint64_t elements = count_on_path(o, &p, 1);
     if (elements < FENCE_BLOCK_MAX || elements % (FENCE_BLOCK_MAX / 4) != 0)
         return;
     struct buf bound = {0};
@@ -406,8 +408,20 @@ void fences_del(struct object *o, struct bytes subkey)
         return;
     struct path p;
     descend(o, subkey, false, &p);
-    if (count_on_path(o, &p, false) == 0)
+    if (count_on_path(o, &p, -1) == 0)
         remove_entry(o, &p);
+}
+
+void fences_del_ranks(struct object *o, uint64_t rank, uint64_t count)
+{
+    while (count > 0 && has_fences(o)) {
+        struct path p;
+        descend_to_index(o, rank, &p);
+        const uint64_t taken = MIN(count, p.before + p.count - rank);
+        if (count_on_path(o, &p, -(int64_t)taken) == 0)
+            remove_entry(o, &p);
+        count -= taken;
+    }
 }
 
 /* --- questions -------------------------------------------------------------------------------- */

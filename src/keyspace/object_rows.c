@@ -7,8 +7,6 @@
 
 #include "keyspace/object_rows.h"
 
-#define ROW_OVERHEAD_LOGICAL 16 /* bytes of an element beside its subkey and value */
-
 /* An object up to here is walked in rows that are kept together (cache_cursor_expect_few). */
 #define SMALL_COUNT 512
 #define SMALL_BYTES ((uint64_t)32 << 10)

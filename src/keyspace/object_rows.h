@@ -10,6 +10,8 @@
 #define FENCE_BLOCK_MAX 512 /* rows of a sorted set that one fence counts, before it is split */
 #define FENCE_FANOUT 64     /* entries of a node of fences */
 
+#define ROW_OVERHEAD_LOGICAL 16 /* bytes of an element beside its subkey and value */
+
 #define ITEM_HASH_SIZE 8 /* before the subkey of fields and members, in an item row's key */
 #define SCORE_SIZE 8 /* of an ordered score: a member's value; a score's subkey begins with it */
 
@@ -121,5 +123,6 @@ static inline uint64_t item_hash(const uint8_t *hash_key, struct bytes subkey)
 /* A row of SPACE_SCORE was put, and o->count counts it; or it was deleted. */
 void fences_put(struct object *o, struct bytes subkey);
 void fences_del(struct object *o, struct bytes subkey);
+void fences_del_ranks(struct object *o, uint64_t rank, uint64_t count);
 
 #endif

@@ -108,6 +108,7 @@ static void take_level(struct machine *m, struct bytes config)
         panic("the cluster has feature level %u; this build knows %u: run the newer version",
               m->level, m->options.level_max);
     keyspace_write_short_rows(m->keyspace, m->level >= FEATURE_LEVEL_SHORT_ROWS);
+    keyspace_delete_spans(m->keyspace, m->level >= FEATURE_LEVEL_SPANS);
 }
 
 void machine_reload(struct machine *m)

@@ -11,6 +11,7 @@ import socket
 from typing import Any
 
 from avow import Client, Cluster, Node
+from bulk_tests import check_sound
 
 SEED = int(os.environ.get("AVOW_GRAMMAR_SEED", "1"))
 ROUNDS = int(os.environ.get("AVOW_GRAMMAR_ROUNDS", "8"))
@@ -160,6 +161,7 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
         cluster.wait_writable(120)
         cluster.check_equal()
         cluster.check_logs()
+        check_sound(cluster.nodes[0])  # or no node could join by a snapshot
 
 
 TESTS = [any_command_in_any_place_leaves_the_nodes_alive_and_equal]

@@ -94,6 +94,7 @@ struct run {
     struct cache *cache;
     struct cache_cut *cut;
     bool cut_is_ingested;
+    bool has_worker;     /* it must not read the store: kv_mem is for one thread */
     bool worker_has_cut; /* a thread is reading it */
     bool is_emptied;     /* most rows are deleted, so walks come over many */
     uint32_t savepoints;
@@ -201,6 +202,22 @@ static void del_range(struct run *r)
     cache_del_range(r->cache, buf_bytes(&r->model.keys[from]), buf_bytes(&r->model.keys[to]));
     for (size_t i = from; i < to; i++)
         r->model.is_there[i] = false;
+}
+
+/* Among few keys, so that ranges overlap, and with changes right into them. */
+static void del_rows(struct run *r)
+{
+    const size_t from = prng_below(&r->prng, KEYS / 5), count = 1 + prng_below(&r->prng, 40);
+    if (r->has_worker)
+        return;
+    cache_del_rows(r->cache, buf_bytes(&r->model.keys[from]),
+                   buf_bytes(&r->model.keys[from + count]), count);
+    for (size_t i = from; i < from + count; i++) {
+        save(r, i);
+        r->model.is_there[i] = false;
+        if (prng_chance(&r->prng, 1, 3))
+            put(r, i);
+    }
 }
 
 /* The first key of the model at or behind i within [0, limit), FORWARD, or before it. */
@@ -337,8 +354,10 @@ static void do_something(struct run *r)
         change(r, i);
     else if (what < 430)
         put_from_itself(r, i);
-    else if (what < 900)
+    else if (what < 890)
         get(r, i);
+    else if (what < 900)
+        del_rows(r);
     else if (what < 930)
         walk(r);
     else if (what < 937)
@@ -543,6 +562,7 @@ static void a_cut_is_read_while_all_changes(void **state)
     r->kv = store_new(disk);
     model_init(&r->model);
     prng_seed(&r->prng, 11);
+    r->has_worker = true;
     r->cache = cache_new(r->kv, 30000);
     for (int round = 0; round < 20; round++)
         one_cut_beside_changes(r);

@@ -1,0 +1,143 @@
+/* stream_trim.c -- taking the oldest entries of a stream away: XTRIM, and XADD with a limit. */
+
+#include "base/panic.h"
+#include "command/stream.h"
+#include "keyspace/object_span.h"
+
+static bool is_short_enough(const struct stream *s, const struct stream_trim *t)
+{
+    return t->by == TRIM_MAXLEN && object_count(&s->object) <= t->maxlen;
+}
+
+bool stream_trim_takes(const struct stream *s, const struct stream_trim *t, struct stream_id id)
+{
+    return t->by == TRIM_MAXLEN ? !is_short_enough(s, t) : stream_id_compare(id, t->minid) < 0;
+}
+
+bool stream_trim_takes_node(const struct stream *s, const struct stream_trim *t,
+                            const struct stream_node *n)
+{
+    return t->by == TRIM_MAXLEN ? object_count(&s->object) - n->count >= t->maxlen
+                                : stream_id_compare(n->last, t->minid) < 0;
+}
+
+/* Deletes the first entries: count of them, or, where that is 0, those that t wants. */
+static uint64_t delete_first(struct stream *s, const struct stream_trim *t, uint64_t count)
+{
+    uint8_t key[STREAM_ID_SIZE];
+    struct object_cursor cursor;
+    struct bytes subkey, value;
+    uint64_t deleted = 0;
+    object_seek(&s->object, &cursor, SPACE_ENTRY, stream_id_encode(s->first, key), FORWARD);
+    s->first = STREAM_ID_MIN;
+    while (object_next(&cursor, &subkey, &value)) {
+        const struct stream_id id = stream_id_decode(subkey);
+        if (count > 0 ? deleted == count : !stream_trim_takes(s, t, id)) {
+            s->first = id;
+            break;
+        }
+        object_del(&s->object, SPACE_ENTRY, stream_id_encode(id, key));
+        deleted++;
+    }
+    object_cursor_close(&cursor);
+    return deleted;
+}
+
+/* Of the values of a node's entries. */
+static uint64_t value_bytes_of(struct stream *s, const struct stream_node *n)
+{
+    uint8_t key[STREAM_ID_SIZE];
+    struct object_cursor cursor;
+    struct bytes subkey, value;
+    uint64_t bytes = 0;
+    if (n->value_bytes > 0)
+        return n->value_bytes;
+    object_seek(&s->object, &cursor, SPACE_ENTRY,
+                stream_id_encode(stream_id_max(n->first, s->first), key), FORWARD);
+    for (uint32_t i = 0; i < n->count && object_next(&cursor, &subkey, &value); i++)
+        bytes += value.size;
+    object_cursor_close(&cursor);
+    return bytes;
+}
+
+/* How many entries go with whole nodes, from the first node on. */
+static uint64_t count_whole(struct stream *s, const struct stream_trim *t, struct bytes first_node)
+{
+    struct object_cursor cursor;
+    struct stream_node n;
+    uint64_t count = 0, most = t->limit > 0 ? t->limit : UINT64_MAX;
+    if (t->by == TRIM_MAXLEN)
+        most = MIN(most, object_count(&s->object) - t->maxlen);
+    if (!object_takes_span(&s->object, most))
+        return 0;
+    object_seek(&s->object, &cursor, SPACE_NODE, first_node, FORWARD);
+    while (stream_node_next(&cursor, &n) && count + n.count <= most &&
+           stream_trim_takes_node(s, t, &n))
+        count += n.count;
+    object_cursor_close(&cursor);
+    return count;
+}
+
+/* Deletes those entries as one span, if they are enough for that; returns how many. */
+static uint64_t delete_span(struct stream *s, const struct stream_trim *t, struct stream_id node)
+{
+    uint8_t first[STREAM_ID_SIZE], last[STREAM_ID_SIZE];
+    struct object_span span = {.space = SPACE_ENTRY, .first = stream_id_encode(node, first)};
+    const uint64_t count = count_whole(s, t, span.first);
+    if (!object_takes_span(&s->object, count))
+        return 0;
+    struct object_cursor cursor;
+    struct stream_node n;
+    object_seek(&s->object, &cursor, SPACE_NODE, span.first, FORWARD);
+    do {
+        const bool is_there = stream_node_next(&cursor, &n);
+        CHECK(is_there);
+        span.count += n.count;
+        span.bytes += (uint64_t)n.count * STREAM_ID_SIZE + value_bytes_of(s, &n);
+        stream_node_delete(s, &n);
+    } while (span.count < count);
+    struct stream_id end = n.last;
+    if (stream_node_next(&cursor, &n)) { /* after XDEL and XSETID it may begin before that */
+        end = n.first;
+        stream_id_previous(&end);
+    }
+    object_cursor_close(&cursor);
+    span.last = stream_id_encode(end, last);
+    object_del_span(&s->object, &span);
+    stream_find_first(s, end);
+    return count;
+}
+
+/* Node by node from the first one on, as Redis: whole ones go, a part of one only if exact. */
+uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
+{
+    struct buf row = {0};
+    struct stream_node n;
+    uint64_t deleted = 0;
+    while (!is_short_enough(s, t) && stream_node_find(s, s->first, &n, &row)) {
+        if (t->limit > 0 && deleted + n.count > t->limit)
+            break;
+        if (stream_trim_takes_node(s, t, &n)) {
+            if (deleted == 0 && (deleted = delete_span(s, t, n.first)) > 0)
+                continue;
+            const uint64_t gone = delete_first(s, t, n.count);
+            CHECK(gone == n.count);
+            deleted += gone;
+            stream_node_delete(s, &n);
+            continue;
+        }
+        if (t->approximate)
+            break;
+        const uint64_t gone = delete_first(s, t, 0);
+        n.count -= (uint32_t)gone;
+        n.deleted += (uint32_t)gone;
+        deleted += gone;
+        if (n.count == 0)
+            stream_node_delete(s, &n);
+        else if (gone > 0)
+            stream_node_put(s, &n);
+        break;
+    }
+    buf_clear(&row);
+    return deleted;
+}
