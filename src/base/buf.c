@@ -99,6 +99,13 @@ void buf_append_be64(struct buf *b, uint64_t value)
     b->size += sizeof(value);
 }
 
+void buf_append_sized(struct buf *b, struct bytes bytes)
+{
+    CHECK(bytes.size <= UINT32_MAX);
+    buf_append_le32(b, (uint32_t)bytes.size);
+    buf_append_bytes(b, bytes);
+}
+
 void buf_printf(struct buf *b, const char *format, ...)
 {
     size_t room = 128; /* enough for most lines; a longer one is printed twice */

@@ -78,6 +78,7 @@ void buf_append_le32(struct buf *b, uint32_t value);
 void buf_append_le64(struct buf *b, uint64_t value);
 void buf_append_be32(struct buf *b, uint32_t value);
 void buf_append_be64(struct buf *b, uint64_t value);
+void buf_append_sized(struct buf *b, struct bytes bytes); /* le32 size, bytes; reader_sized() */
 void buf_printf(struct buf *b, const char *format, ...) PRINTF_LIKE(2, 3);
 
 /* Drops size bytes from the front; amortized constant time per byte. */
@@ -156,6 +157,11 @@ static inline struct bytes reader_bytes(struct reader *r, size_t size)
 {
     const uint8_t *from = reader_take(r, size);
     return from == NULL ? BYTES_NONE : bytes_of(from, size);
+}
+
+static inline struct bytes reader_sized(struct reader *r)
+{
+    return reader_bytes(r, reader_le32(r));
 }
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/panic.h"
 #include "command/bits.h"
+#include "command/long_read.h"
 #include "command/room.h"
 #include "command/settings.h"
 #include "command/table.h"
@@ -212,7 +213,10 @@ static void bitcount(struct exec *x)
             reply_int64(x, 0); /* before the unit is looked at, as in Redis */
         } else if (arg_unit(x, 4, &in_bits)) {
             const struct bit_range range = range_in_bits(start, end, size, in_bits);
-            reply_int64(x, range.first > range.last ? 0 : count_bits(&o, range));
+            if (range.first > range.last)
+                reply_int64(x, 0);
+            else if (!long_read_takes_part(x, &o, (uint64_t)(range.last - range.first) / 8))
+                reply_int64(x, count_bits(&o, range));
         }
     }
     object_close(&o);

@@ -108,6 +108,8 @@ struct exec {
     uint32_t level;                  /* feature level at this place of the log (machine/entry.h) */
     bool lacks_level;                /* an option was met that is there from a higher one on */
     uint64_t made, made_max;         /* bytes of replies and copies; room.h. made_max 0: no bound */
+    uint64_t long_rows;              /* from so many on a read is long (long_read.h); 0: never */
+    struct long_read *long_read;     /* it was: what is left for a worker */
     struct acl *acl;                 /* all users (acl_user.h); NULL: nobody asks for rights */
 };
 

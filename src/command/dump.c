@@ -6,6 +6,7 @@
 #include "command/args.h"
 #include "command/distinct.h"
 #include "command/list.h"
+#include "command/long_read.h"
 #include "command/rdb_stream.h"
 #include "command/room.h"
 #include "command/settings.h"
@@ -24,7 +25,7 @@ static void dump(struct exec *x)
     struct object o;
     if (!open_key_or_null(x, 1, TYPE_NONE, &o))
         return;
-    if (room_has(x, o.size_bytes) && reply_is_wanted(x)) {
+    if (room_has(x, o.size_bytes) && reply_is_wanted(x) && !long_read_takes_part(x, &o, o.count)) {
         struct buf payload = {0};
         rdb_write(&o, x->settings, x->level >= RDB_LEVEL_TIMED, &payload);
         reply_paid(x, buf_bytes(&payload));

@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "base/prng.h"
 #include "command/distinct.h"
+#include "command/long_read.h"
 #include "command/room.h"
 
 #define SEEK_COST 32          /* steps of a walk */
@@ -45,6 +46,8 @@ static void give_all(struct exec *x, struct object *o, struct object_cursor *cur
 void elements_give_all(struct exec *x, struct object *o, uint8_t space, give_element *give)
 {
     struct object_cursor cursor;
+    if (long_read_takes_part(x, o, object_count(o)))
+        return;
     object_seek(o, &cursor, space, BYTES_NONE, FORWARD);
     give_all(x, o, &cursor, give);
 }

@@ -3,6 +3,7 @@
 #include "command/args.h"
 #include "command/glob.h"
 #include "command/keyspec.h"
+#include "command/long_read.h"
 #include "command/room.h"
 #include "command/scan.h"
 #include "command/settings.h"
@@ -227,6 +228,8 @@ static void keys(struct exec *x)
     struct bytes name;
     uint64_t position;
     enum type key_type;
+    if (long_read_takes(x, keyspace_size(x->keyspace, x->db), 0))
+        return;
     const size_t begun = reply_array_begin(x);
     size_t count = 0;
     keyspace_walk(x->keyspace, &cursor, x->db, 0);

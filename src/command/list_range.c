@@ -3,6 +3,7 @@
 #include "base/panic.h"
 #include "command/elements.h"
 #include "command/list.h"
+#include "command/long_read.h"
 #include "command/room.h"
 #include "command/settings.h"
 #include "command/table.h"
@@ -24,7 +25,7 @@ static void lrange(struct exec *x)
         return;
     uint64_t left = elements_range(object_count(&list), first, last, &from);
     reply_array(x, left);
-    if (left > 0) {
+    if (left > 0 && !long_read_takes_part(x, &list, left)) {
         list_seek(&list, &cursor, from, FORWARD);
         for (; left > 0 && list_next(&cursor, &position, &value); left--)
             reply_bulk(x, value);
@@ -238,7 +239,7 @@ static uint64_t reply_matches(struct exec *x, struct object *list, const struct 
     struct object_cursor cursor;
     struct bytes value;
     list_seek(list, &cursor, direction == FORWARD ? 0 : count - 1, direction);
-    for (uint64_t i = 0; found < limit && i < looked_at; i++) {
+    for (uint64_t i = 0; found < limit && i < looked_at && !long_read_takes_rest(x, list, i); i++) {
         const bool is_there = list_next(&cursor, &position, &value);
         CHECK(is_there);
         if (!bytes_equal(value, x->args[2]))

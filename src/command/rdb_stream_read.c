@@ -96,13 +96,6 @@ static bool next_text(struct node_source *n, char digits[static INT64_DIGITS], s
     return true;
 }
 
-static void append_sized(struct buf *to, struct bytes b)
-{
-    CHECK(b.size <= UINT32_MAX);
-    buf_append_le32(to, (uint32_t)b.size);
-    buf_append_bytes(to, b);
-}
-
 /* Copies what a row or the names of a node are made of into memory of the request. */
 static bool keep(struct node_source *n, const struct buf *b, struct bytes *kept)
 {
@@ -134,7 +127,7 @@ static bool read_head(struct node_source *n, struct buf *names)
         struct bytes name;
         if (!next_text(n, digits, &name))
             return false;
-        append_sized(names, name);
+        buf_append_sized(names, name);
     }
     return next_number(n, &zero) && corrupt_unless(n, zero == 0) &&
            keep(n, names, &n->node->names);
@@ -166,10 +159,10 @@ static bool read_pairs(struct node_source *n, bool same_names, uint64_t count, s
             text = reader_bytes(&names, reader_le32(&names));
         else if (!next_text(n, digits, &text))
             return false;
-        append_sized(row, text);
+        buf_append_sized(row, text);
         if (!next_text(n, digits, &text))
             return false;
-        append_sized(row, text);
+        buf_append_sized(row, text);
         if (row->size > n->source->limits->unpacked_max)
             return rdb_give_up(n->source, RDB_TOO_LARGE);
     }

@@ -353,13 +353,18 @@ static void count_union(struct exec *x, struct sources *s, struct result *r)
         r->count = r->limit;
 }
 
+static enum combination combination_of(combine_sets *combine)
+{
+    return combine == intersect ? INTERSECTION : combine == subtract ? DIFFERENCE : UNION;
+}
+
 static void reply_combined(struct exec *x, combine_sets *combine)
 {
     struct sources s;
     struct result r = {.are_numbers = true};
     if (!sources_open(x, 1, x->arg_count - 1, TYPE_SET, &s))
         return;
-    if (reply_is_charged(x))
+    if (reply_is_charged(x) && !sources_are_long(x, &s, combination_of(combine), 0))
         combine(x, &s, &r);
     reply_list(x, &r);
     sources_close(&s);
@@ -484,7 +489,8 @@ static void reply_card(struct exec *x, combine_sets *combine)
         !sources_open(x, 2, key_count, TYPE_SET, &s))
         return;
     struct result r = {.only_counted = true, .limit = (uint64_t)limit};
-    combine(x, &s, &r);
+    if (!sources_are_long(x, &s, combination_of(combine), r.limit))
+        combine(x, &s, &r);
     sources_close(&s);
     reply_int64(x, (int64_t)r.count);
 }

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "command/long_read.h"
+
 static bool open_source(struct exec *x, uint32_t n, enum type type, struct object *o)
 {
     if (type != TYPE_ZSET)
@@ -61,6 +63,13 @@ uint64_t sources_result_max(const struct sources *s, enum combination combinatio
     if (combination == UNION)
         return sum;
     return combination == INTERSECTION ? min : s->at[0].object.count;
+}
+
+bool sources_are_long(struct exec *x, const struct sources *s, enum combination combination,
+                      uint64_t limit)
+{
+    const uint64_t walked = MIN(sources_result_max(s, combination), limit > 0 ? limit : UINT64_MAX);
+    return long_read_takes_lookups(x, combination == UNION ? walked : walked * s->count, 0);
 }
 
 bool source_has(struct source *s, struct bytes member)

@@ -30,6 +30,10 @@ void sources_sort(struct sources *s, uint32_t from);
 enum combination { UNION, INTERSECTION, DIFFERENCE };
 uint64_t sources_result_max(const struct sources *s, enum combination combination);
 
+/* long_read_takes() for their combination, which ends after limit members (0: all). */
+bool sources_are_long(struct exec *x, const struct sources *s, enum combination combination,
+                      uint64_t limit);
+
 bool source_has(struct source *s, struct bytes member);
 /* Whether one from position from on has member, the last one asked first. */
 bool sources_any_has(struct sources *s, uint32_t from, struct bytes member);

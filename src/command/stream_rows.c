@@ -6,6 +6,7 @@
 
 #include "base/encode.h"
 #include "base/panic.h"
+#include "command/long_read.h"
 #include "command/settings.h"
 #include "command/stream.h"
 
@@ -598,7 +599,8 @@ void reply_stream_range(struct exec *x, struct stream *s, const struct stream_ra
                 range->reversed ? BACKWARD : FORWARD);
     while ((range->count == 0 || count < range->count) && object_next(&cursor, &subkey, &value)) {
         const struct stream_id id = stream_id_decode(subkey);
-        if (stream_id_compare(id, range->start) < 0 || stream_id_compare(id, range->end) > 0)
+        if (stream_id_compare(id, range->start) < 0 || stream_id_compare(id, range->end) > 0 ||
+            long_read_takes_rest(x, &s->object, count))
             break;
         reply_stream_entry(x, id, value);
         count++;

@@ -3,6 +3,7 @@
 #include "command/string.h"
 
 #include "command/bits.h"
+#include "command/long_read.h"
 #include "command/room.h"
 #include "command/settings.h"
 #include "command/table.h"
@@ -136,7 +137,7 @@ bool string_reply_value(struct exec *x, uint32_t n)
         return false;
     if (o.type == TYPE_NONE)
         reply_null(x);
-    else
+    else if (!long_read_takes_part(x, &o, o.count))
         reply_string(x, &o);
     object_close(&o);
     return true;

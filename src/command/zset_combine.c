@@ -264,7 +264,8 @@ static void reply_combined(struct exec *x, enum combination combination)
     struct result r = {0};
     if (!parse_plan(x, &p))
         return;
-    combine(x, &p, &r);
+    if (!sources_are_long(x, &p.sources, p.combination, (uint64_t)p.limit))
+        combine(x, &p, &r);
     sources_close(&p.sources);
     const bool nested = p.with_scores && x->reply.protocol > 2;
     reply_array(x, p.with_scores && !nested ? 2 * r.count : r.count);
@@ -344,7 +345,8 @@ static void zintercard(struct exec *x)
     struct result r = {0};
     if (!parse_plan(x, &p))
         return;
-    combine(x, &p, &r);
+    if (!sources_are_long(x, &p.sources, p.combination, (uint64_t)p.limit))
+        combine(x, &p, &r);
     sources_close(&p.sources);
     reply_int64(x, (int64_t)r.count);
 }

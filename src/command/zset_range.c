@@ -7,6 +7,7 @@
 #include "base/encode.h"
 #include "base/panic.h"
 #include "command/elements.h"
+#include "command/long_read.h"
 #include "command/room.h"
 #include "command/table.h"
 #include "command/zset.h"
@@ -307,7 +308,7 @@ static void reply_selection(struct exec *x, struct object *zset, const struct se
     uint64_t count = 0;
     const size_t begun = reply_array_begin(x);
     select_begin(&w, zset, s);
-    for (; count < s->limit && zset_walk_next(&w); count++)
+    for (; count < s->limit && !long_read_takes_rest(x, zset, count) && zset_walk_next(&w); count++)
         if (s->with_scores)
             zset_reply_pair(x, w.member, w.score, nested);
         else

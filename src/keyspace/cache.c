@@ -52,6 +52,7 @@ struct cache *cache_new(struct kv *kv, size_t size_bytes)
     c->kv = kv;
     c->size_bytes = size_bytes;
     c->epoch = 1;
+    queue_init(&c->views);
     c->fresh_version = UINT64_MAX;
     table_init(&c->table, offsetof(struct row, key));
     level_init(&c->level);
@@ -76,6 +77,7 @@ static void free_rows(struct cache *c)
 static void forget_all(struct cache *c)
 {
     CHECK(c->savepoint_epoch == 0);
+    CHECK(queue_is_empty(&c->views));
     if (c->cut != NULL && c->cut->is_ingested)
         cache_clean_some(c, SIZE_MAX);
     free_rows(c);

@@ -143,6 +143,16 @@ void cache_cursor_seek(struct cache_cursor *cursor, struct bytes from);
 bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct bytes *value);
 void cache_cursor_close(struct cache_cursor *cursor);
 
+/* The rows that begin with one of prefixes (size:4 bytes ...), as they are now. NULL: more than
+ * about dirty_max of them are not in the store yet. Close it before the cache is reset. */
+struct cache_view;
+struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_t dirty_max);
+/* A new cache with these rows; once, by any thread. Free it before the view is closed. */
+struct cache *cache_view_load(struct cache_view *v);
+void cache_view_close(struct cache_view *v);
+/* An open view has rows that begin so: cache_del_range() would drop their files under it. */
+bool cache_is_viewed(const struct cache *c, struct bytes prefix);
+
 /* Rows in memory, each at most once, in no order, from a bucket on: a fair sample of the state
  * while most of it is there. Nothing may change meanwhile. */
 struct cache_sample {

@@ -97,11 +97,8 @@ static bool list_keys(struct cut_tombstones *t, const struct range *r)
         return false;
     struct kv_iterator *rows = kv_iterate_once(t->kv, rest);
     bool is_row = kv_iterator_first(rows);
-    for (; is_row && t->keys.size < KEYS_BYTES; is_row = kv_iterator_next(rows)) {
-        const struct bytes key = kv_iterator_key(rows);
-        buf_append_le32(&t->keys, (uint32_t)key.size);
-        buf_append_bytes(&t->keys, key);
-    }
+    for (; is_row && t->keys.size < KEYS_BYTES; is_row = kv_iterator_next(rows))
+        buf_append_sized(&t->keys, kv_iterator_key(rows));
     struct error e;
     if (!is_row && kv_iterator_status(rows, &e) != STATUS_OK)
         cache_read_failed(&e);

@@ -28,6 +28,7 @@
 #define KEYSPACE_CACHE_ROWS_H
 
 #include "base/panic.h"
+#include "base/queue.h"
 #include "keyspace/cache.h"
 #include "keyspace/cache_row.h"
 #include "keyspace/cut_order.h"
@@ -122,6 +123,7 @@ struct cache {
     size_t savepoint_bytes; /* since the outermost */
     size_t savepoint_made, savepoint_peak; /* cache_savepoint_peak() */
     struct buf loaded; /* the last value read from the store */
+    struct queue views; /* that are open */
     bool read_only;
     void (*before_cut)(void *context);
     void *before_cut_context;

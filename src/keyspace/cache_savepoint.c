@@ -20,12 +20,6 @@ static void note_made(struct cache *c, size_t more, size_t less)
     c->savepoint_peak = MAX(c->savepoint_peak, c->savepoint_made);
 }
 
-static void append_sized(struct buf *to, struct bytes b)
-{
-    buf_append_le32(to, (uint32_t)b.size);
-    buf_append_bytes(to, b);
-}
-
 /* Taking a range back uncovers its rows, unless they were overwritten. So the range that deleted a
  * row, the oldest above it, keeps a copy before that happens. */
 static void keep_covered(struct cache *c, struct bytes key, uint32_t hash, const struct row *row)
@@ -42,8 +36,8 @@ static void keep_covered(struct cache *c, struct bytes key, uint32_t hash, const
         return;
     const struct bytes value =
         row != NULL ? bytes_of(row_value(row), row->value_size) : buf_bytes(&c->loaded);
-    append_sized(&oldest->covered, key);
-    append_sized(&oldest->covered, value);
+    buf_append_sized(&oldest->covered, key);
+    buf_append_sized(&oldest->covered, value);
     c->savepoint_bytes += key.size + value.size;
     note_made(c, value.size, 0);
 }
@@ -66,9 +60,9 @@ void savepoint_note_row(struct cache *c, struct bytes key, size_t value_size)
     const bool is_there = row != NULL && !row->is_absent && !row_is_void(c, row);
     const size_t begun = c->undo.size, old_size = is_there ? row->value_size : 0;
     buf_append_u8(&c->undo, is_there ? UNDO_VALUE : UNDO_ABSENT);
-    append_sized(&c->undo, key);
+    buf_append_sized(&c->undo, key);
     if (is_there) {
-        append_sized(&c->undo, bytes_of(row_value(row), row->value_size));
+        buf_append_sized(&c->undo, bytes_of(row_value(row), row->value_size));
         c->savepoint_bytes += row->value_size;
     }
     buf_append_le64(&c->undo, c->undo.size - begun);
@@ -137,15 +131,10 @@ void cache_savepoint_end(struct cache *c)
     leave_savepoint(c);
 }
 
-static struct bytes read_sized(struct reader *r)
-{
-    return reader_bytes(r, reader_le32(r));
-}
-
 static void put_back(struct cache *c, struct reader *r)
 {
-    const struct bytes key = read_sized(r);
-    cache_put(c, key, read_sized(r));
+    const struct bytes key = reader_sized(r);
+    cache_put(c, key, reader_sized(r));
 }
 
 static bool is_of_epoch(const struct range *r, uint64_t epoch)
@@ -178,7 +167,7 @@ static void undo_last(struct cache *c)
     if (kind == UNDO_VALUE)
         put_back(c, &r);
     else if (kind == UNDO_ABSENT)
-        cache_del(c, read_sized(&r));
+        cache_del(c, reader_sized(&r));
     else
         undo_range(c, reader_le64(&r));
     CHECK(!r.failed);

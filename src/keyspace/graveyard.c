@@ -192,6 +192,15 @@ static void end_grave(struct keyspace *k)
     buf_reset(&k->purge_place);
 }
 
+static bool may_drop_range(struct keyspace *k)
+{
+    uint8_t lower[VERSION_GRAVE_SIZE], upper[VERSION_GRAVE_SIZE];
+    const struct bytes grave = buf_bytes(&k->purge_key);
+    bounds_of(grave, lower, upper);
+    return cache_range_room(k->cache) > 0 &&
+           !cache_is_viewed(k->cache, bytes_of(lower, grave.size));
+}
+
 static void drop_range(struct keyspace *k)
 {
     uint8_t lower[VERSION_GRAVE_SIZE], upper[VERSION_GRAVE_SIZE];
@@ -209,8 +218,8 @@ size_t graveyard_purge(struct keyspace *k, size_t limit)
     while (seen < limit && k->now_counters.graves > 0 && choose_grave(k, &rows)) {
         const bool is_large = rows > ONE_BY_ONE_MAX;
         const bool is_version = buf_bytes(&k->purge_key).size == VERSION_GRAVE_SIZE;
-        if (is_large && cache_range_room(k->cache) == 0)
-            break; /* until a flush has taken the ranges */
+        if (is_large && !may_drop_range(k))
+            break; /* until a flush has taken the ranges, or a view is closed */
         bool done = true;
         if (!is_large || !is_version)
             seen += purge_slice(k, is_large, limit - seen, &done);

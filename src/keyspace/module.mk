@@ -2,6 +2,7 @@ noinst_LIBRARIES += libkeyspace.a
 libkeyspace_a_SOURCES = \
 	%D%/access.h %D%/access.c %D%/table.h %D%/table.c %D%/sorted.h %D%/sorted.c \
 	%D%/gaps.h %D%/gaps.c %D%/ranges.h %D%/ranges.c %D%/cache_range.c %D%/cache_savepoint.c \
+	%D%/cache_view.c %D%/view.h %D%/view.c \
 	%D%/cache.h %D%/cache_row.h %D%/cache_rows.h %D%/cache.c %D%/cache_cut.c %D%/cache_cursor.c %D%/cache_image.c \
 	%D%/cache_warm.c %D%/cache_sample.c %D%/cut_order.h %D%/cut_order.c \
 	%D%/keyspace.h %D%/keyspace_state.h %D%/keyspace.c %D%/walk.c %D%/slot.c \

@@ -63,6 +63,11 @@ enum status kv_ingest(struct kv *kv, const struct kv_ingest *ingest, struct erro
     return kv->ops->ingest(kv, ingest, e);
 }
 
+struct kv *kv_snapshot(struct kv *kv)
+{
+    return kv->ops->snapshot(kv);
+}
+
 bool kv_compact_step(struct kv *kv)
 {
     return kv->ops->compact_step == NULL || kv->ops->compact_step(kv);

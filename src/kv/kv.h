@@ -47,6 +47,10 @@ enum status kv_open(struct disk *d, const struct kv_options *options, struct kv 
 /* No iterator may be left. NULL is fine. */
 void kv_close(struct kv *kv);
 
+/* The rows as they are now, for kv_get(), iterators and kv_stats(). Close it before kv. It loses
+ * what kv_give_back() drops meanwhile. */
+struct kv *kv_snapshot(struct kv *kv);
+
 /* The value replaces what is in *value. NOT_FOUND (and *value empty) when there is no such row. */
 enum status kv_get(struct kv *kv, struct bytes key, struct buf *value, struct error *e) MUST_CHECK;
 

@@ -171,6 +171,16 @@ static void mem_close(struct kv *kv)
     free(k);
 }
 
+static struct kv *mem_snapshot(struct kv *kv)
+{
+    const struct kv_mem *k = kv_mem_of(kv);
+    struct kv_mem *copy = xmalloc(sizeof(*copy));
+    *copy = (struct kv_mem){.base = k->base, .disk = k->disk, .epoch = k->epoch,
+                            .path = xstrdup(k->path), .root = tree_retain(k->root),
+                            .read_only = true};
+    return &copy->base;
+}
+
 static enum status mem_get(struct kv *kv, struct bytes key, struct buf *value, struct error *e)
 {
     struct kv_mem *k = kv_mem_of(kv);
@@ -459,6 +469,7 @@ static enum status mem_iterator_status(const struct kv_iterator *base, struct er
 
 static const struct kv_ops mem_kv_ops = {
     .close = mem_close,
+    .snapshot = mem_snapshot,
     .get = mem_get,
     .get_many = mem_get_many,
     .write = mem_write_batch,

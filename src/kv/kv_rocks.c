@@ -248,12 +248,12 @@ static void rocks_close(struct kv *kv)
 
 /* ---- reading ---- */
 
-static enum status rocks_get(struct kv *kv, struct bytes key, struct buf *value, struct error *e)
+enum status rocks_get_with(struct kv_rocks *k, const rocksdb_readoptions_t *options,
+                           struct bytes key, struct buf *value, struct error *e)
 {
-    struct kv_rocks *k = rocks_of(kv);
     char *text = NULL;
     rocksdb_pinnableslice_t *slice =
-        rocksdb_get_pinned(k->db, k->read_options, rocks_chars(key), key.size, &text);
+        rocksdb_get_pinned(k->db, options, rocks_chars(key), key.size, &text);
     if (text != NULL)
         return rocks_read_failed(k, text, e);
     if (slice == NULL)
@@ -263,6 +263,16 @@ static enum status rocks_get(struct kv *kv, struct bytes key, struct buf *value,
     buf_append(value, data, size);
     rocksdb_pinnableslice_destroy(slice);
     return STATUS_OK;
+}
+
+static enum status rocks_get(struct kv *kv, struct bytes key, struct buf *value, struct error *e)
+{
+    return rocks_get_with(rocks_of(kv), rocks_of(kv)->read_options, key, value, e);
+}
+
+static struct kv_iterator *rocks_iterate(struct kv *kv, struct kv_range range, bool once)
+{
+    return rocks_iterate_at(rocks_of(kv), NULL, range, once);
 }
 
 static enum status rocks_get_many(struct kv *kv, struct kv_keys keys, struct kv_result *results,
@@ -686,6 +696,7 @@ static void rocks_stats(struct kv *kv, struct kv_stats *stats, struct buf *text)
 
 static const struct kv_ops rocks_ops = {
     .close = rocks_close,
+    .snapshot = rocks_snapshot,
     .get = rocks_get,
     .get_many = rocks_get_many,
     .write = rocks_write,

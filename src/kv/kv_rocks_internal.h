@@ -47,8 +47,13 @@ static inline const char *rocks_chars(struct bytes b)
  * the next start. */
 enum status rocks_read_failed(struct kv_rocks *k, char *text, struct error *e);
 
-/* The iterators' part of struct kv_ops. */
-struct kv_iterator *rocks_iterate(struct kv *kv, struct kv_range range, bool once);
+enum status rocks_get_with(struct kv_rocks *k, const rocksdb_readoptions_t *options,
+                           struct bytes key, struct buf *value, struct error *e);
+struct kv *rocks_snapshot(struct kv *kv);
+
+/* The iterators' part of struct kv_ops. snapshot NULL: now. */
+struct kv_iterator *rocks_iterate_at(struct kv_rocks *k, const rocksdb_snapshot_t *snapshot,
+                                     struct kv_range range, bool once);
 bool rocks_first(struct kv_iterator *i);
 bool rocks_last(struct kv_iterator *i);
 bool rocks_seek(struct kv_iterator *i, struct bytes key);

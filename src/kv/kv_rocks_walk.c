@@ -25,6 +25,7 @@
 struct rocks_iterator {
     struct kv_iterator base;
     struct kv_rocks *kv;
+    const rocksdb_snapshot_t *snapshot;
     rocksdb_iterator_t *rows;
     rocksdb_iterator_t *witness; /* NULL: no file starts within the range */
     rocksdb_readoptions_t *options; /* points at from and to */
@@ -62,6 +63,7 @@ static const struct rocks_iterator *const_iterator_of(const struct kv_iterator *
 static void make_options(struct rocks_iterator *i, struct kv_range range, bool once)
 {
     i->options = rocksdb_readoptions_create();
+    rocksdb_readoptions_set_snapshot(i->options, i->snapshot);
     rocksdb_readoptions_set_verify_checksums(i->options, 1);
     rocksdb_readoptions_set_fill_cache(i->options, !once);
     buf_append_bytes(&i->from, range.from);
@@ -77,6 +79,7 @@ static void make_options(struct rocks_iterator *i, struct kv_range range, bool o
 static void open_witness(struct rocks_iterator *i)
 {
     i->witness_options = rocksdb_readoptions_create();
+    rocksdb_readoptions_set_snapshot(i->witness_options, i->snapshot);
     rocksdb_readoptions_set_verify_checksums(i->witness_options, 1);
     rocksdb_readoptions_set_ignore_range_deletions(i->witness_options, 1);
     i->witness = rocksdb_create_iterator(i->kv->db, i->witness_options);
@@ -104,12 +107,13 @@ static void close_rows(struct rocks_iterator *i)
     rocks_starts_give_back(i->starts);
 }
 
-struct kv_iterator *rocks_iterate(struct kv *kv, struct kv_range range, bool once)
+struct kv_iterator *rocks_iterate_at(struct kv_rocks *k, const rocksdb_snapshot_t *snapshot,
+                                     struct kv_range range, bool once)
 {
-    struct kv_rocks *k = rocks_of(kv);
     struct rocks_iterator *i = xcalloc(1, sizeof(*i));
     i->base.ops = k->base.ops;
     i->kv = k;
+    i->snapshot = snapshot;
     rocksdb_set_perf_level(rocksdb_enable_count);
     i->counters = rocksdb_perfcontext_create();
     i->ranges_passed = count_ranges_passed(i);

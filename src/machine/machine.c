@@ -286,6 +286,7 @@ static void read_request(struct machine *m, const struct read_run *run, struct e
         transaction_exec(m, x, run->request);
     } else {
         CHECK(run->request->kind == REQ_COMMAND);
+        x->long_rows = run->long_rows;
         exec_command(m, x, run->request);
     }
 }
@@ -308,6 +309,10 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
         run->reader = waiters_add_reader(m, run, &block);
     m->may_move = m->may_store = false;
     arena_reset(&m->arena);
+    if (met_due)
+        long_read_free(x.long_read);
+    else if ((run->long_read = x.long_read) != NULL)
+        m->wants = READ_IS_LONG;
     if (met_due || m->wants != READ_DONE) { /* nothing was said */
         if (run->reply->out != NULL)
             buf_truncate(run->reply->out, out_size);

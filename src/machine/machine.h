@@ -8,6 +8,7 @@
 #define MACHINE_MACHINE_H
 
 #include "command/command.h"
+#include "command/long_read.h"
 #include "keyspace/evict.h"
 #include "machine/entry.h"
 
@@ -64,7 +65,9 @@ struct machine_entry {
  * (boot, batch) are skipped as a whole and counted (machine_duplicates). */
 void machine_apply(struct machine *m, const struct machine_entry *entry);
 
-enum read_result { READ_DONE, READ_MET_DUE, READ_WAITS, READ_WANTS_LOG, READ_WANTS_SOURCE };
+enum read_result {
+    READ_DONE, READ_MET_DUE, READ_WAITS, READ_WANTS_LOG, READ_WANTS_SOURCE, READ_IS_LONG
+};
 
 /* Runs a command with CMD_READ, or an EXEC without watches of such alone, at now_ms. READ_MET_DUE:
  * keys are due but not yet deleted by the log; nothing was replied; their names are appended to
@@ -73,7 +76,8 @@ enum read_result { READ_DONE, READ_MET_DUE, READ_WAITS, READ_WANTS_LOG, READ_WAN
  * it ends as other waiters do, or by machine_reader_drop().
  * READ_WANTS_LOG: a script came to a write; nothing was replied, it has to run in the log.
  * READ_WANTS_SOURCE: the source of an EVAL is not stored yet: it is to run behind what stores it
- * (machine_script_store()), for whoever sees its reply may use its sha. Only where may_store. */
+ * (machine_script_store()), for whoever sees its reply may use its sha. Only where may_store.
+ * READ_IS_LONG: nothing was replied, long_read is the caller's. Only where long_rows is not 0. */
 struct waiter;
 struct read_run {
     const struct request *request;
@@ -82,6 +86,8 @@ struct read_run {
     struct reply *reply;
     void *client;
     struct buf *names;
+    uint64_t long_rows;          /* exec.long_rows */
+    struct long_read *long_read; /* out, READ_IS_LONG */
     struct waiter *reader; /* out, READ_WAITS */
     uint64_t timeout_ms;           /* out, READ_WAITS: 0 = for ever */
     const struct command *command; /* out: what ran; NULL: no single command */

@@ -82,6 +82,19 @@ bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struc
     return true;
 }
 
+struct batch *cold_hold(struct shard *s, const void *owner)
+{
+    if (owner == NULL)
+        return NULL;
+    struct batch *b = find(s, owner);
+    if (b == NULL) {
+        b = begin(s, owner, false);
+        queue_push_back(&s->cold, &b->node);
+    }
+    b->missing_rows++;
+    return b;
+}
+
 void cold_fetched(struct shard *s, struct batch *b)
 {
     queue_remove(&b->node);

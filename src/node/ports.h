@@ -117,6 +117,7 @@ enum worker {
     WORKER_SNAPSHOT,
     WORKER_LOOK, /* short, and waits for nobody: how much room the disk has */
     WORKER_REST, /* when a node has nothing else to do */
+    WORKER_LONG, /* reads of very many rows */
     WORKER_READ, /* several of its jobs at once, in no order: rows of the state */
     WORKERS
 };

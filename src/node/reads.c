@@ -321,6 +321,12 @@ static void store_source(struct shard *s, const struct request *r)
         b->due = batch_new(&s->pool);
 }
 
+/* Behind an expiry later reads of the connection cannot be held back any more. */
+static bool may_be_long(const struct reply_slot *slot, enum run_mode mode)
+{
+    return !slot->is_tracked && (mode == RUN_READY || (mode == RUN_AGAIN && !slot->is_followed));
+}
+
 /* false: it has to wait for an entry (wait_for_expiry(), store_source()); nothing was replied. */
 static bool run_read(struct shard *s, const struct request *r, struct record *record,
                      uint64_t clock_ms, enum run_mode mode)
@@ -342,6 +348,7 @@ static bool run_read(struct shard *s, const struct request *r, struct record *re
         .reply = &reply,
         .client = client,
         .names = &s->names,
+        .long_rows = may_be_long(slot, mode) ? long_reads_rows(s) : 0,
     };
     const enum read_result result = machine_read(s->machine, &run);
     const bool waits_for_source = result == READ_WANTS_SOURCE && mode == RUN_READY;
@@ -354,6 +361,10 @@ static bool run_read(struct shard *s, const struct request *r, struct record *re
         return true;
     }
     s->reads++;
+    if (result == READ_IS_LONG) {
+        long_reads_begin(s, run.long_read, record);
+        return true;
+    }
     if (result == READ_WAITS) {
         blocked_reader(s, record, &run);
         return true;
@@ -416,7 +427,7 @@ static bool run_cold(struct shard *s, struct budget *budget)
 {
     struct batch *b;
     while ((b = cold_next(s)) != NULL) {
-        if (run_batch(s, b, b->is_stale ? RUN_STALE : RUN_READY, budget)) {
+        if (run_batch(s, b, b->is_stale ? RUN_STALE : RUN_READY, budget) && b->missing_rows == 0) {
             note_read(s, b);
             cold_end(s, b);
         } else if (b->missing_rows == 0) {

@@ -42,6 +42,7 @@ static struct shard *shard_new(const struct shard_options *options)
     queue_init(&s->read_again);
     queue_init(&s->cold);
     queue_init(&s->cold_ready);
+    queue_init(&s->long_reads);
     fetch_open(s);
     queue_init(&s->blocked);
     heap_init(&s->blocked_due);
@@ -110,6 +111,7 @@ void shard_close(struct shard *s)
     apply_free_all(s);
     propose_free_all(s);
     reads_free_all(s);
+    long_reads_free_all(s);
     cold_free_all(s);
     fetch_free_all(s);
     blocked_free_all(s);
@@ -157,6 +159,7 @@ void shard_forget(struct shard *s, struct reply_slot *slot)
     CHECK(record->slot == slot);
     record->slot = NULL;
     slot->record = NULL;
+    long_reads_forgotten(s, record);
     if (record->is_blocked)
         blocked_forgotten(s, record);
 }

@@ -28,6 +28,10 @@ struct reply_slot {
     const void *owner; /* the connection, only compared: its reads are answered in their order also
                           when one has to wait for an expiry (§3.10). NULL: nobody's, no order */
     bool is_admitted;  /* shard_has_room() held earlier in this iteration: it is not asked again */
+    /* The host sets these two in reply_begin at the latest. */
+    bool is_tracked;    /* its reply must leave before its keys change: CLIENT TRACKING */
+    bool is_followed;   /* its connection has a later request in flight */
+    uint64_t worker_us; /* set by the shard: so long it ran in a worker, before reply_begin */
 };
 
 /* What comes from other data halves, in the order of its sender (shard_relay). */
@@ -85,6 +89,7 @@ struct shard_options {
     uint64_t seed;
     const struct lease *lease; /* NULL: every read asks (lease.h) */
     uint32_t level_max;        /* as machine_options */
+    uint64_t long_read_rows;   /* for tests; 0: LONG_READ_ROWS */
     bool always_fetch;         /* for tests: rows are read by workers, however fast the store is */
 };
 

@@ -121,6 +121,10 @@ struct shard {
     struct batch *cold_of[COLD_CHAINS]; /* both, by connection */
     uint32_t cold_count;
 
+    /* long_reads.c */
+    struct queue long_reads;
+    uint32_t long_count;
+
     /* expiry.c */
     bool expiry_proposed;
     uint64_t expiry_at_us, expiry_deadline_ms, expiry_worst_us; /* the last: until it is taken */
@@ -225,10 +229,20 @@ void fetch_free_all(struct shard *s);
  * at the head of b if that is cold itself, else it has gone into a cold batch. */
 bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struct record *record,
                 bool lacks_rows);
+/* Later reads of a connection wait as for one row more. NULL for no connection. */
+struct batch *cold_hold(struct shard *s, const void *owner);
 void cold_fetched(struct shard *s, struct batch *b); /* all rows that it waited for */
 struct batch *cold_next(struct shard *s);            /* to be run; NULL: none */
 void cold_end(struct shard *s, struct batch *b);     /* all of it is answered */
 void cold_free_all(struct shard *s);
+
+/* --- long_reads.c ----------------------------------------------------------------------------- */
+
+uint64_t long_reads_rows(const struct shard *s); /* read_run.long_rows */
+/* Takes over read and record. */
+void long_reads_begin(struct shard *s, struct long_read *read, struct record *record);
+void long_reads_forgotten(struct shard *s, const struct record *record); /* of any request */
+void long_reads_free_all(struct shard *s);
 
 /* --- expiry.c --------------------------------------------------------------------------------- */
 

@@ -70,7 +70,7 @@ static void *run(void *context)
 
 struct workers *workers_start(void (*after_job)(enum worker worker))
 {
-    static const char *const names[WORKERS] = {"flush", "snapshot", "look", "rest", "read"};
+    static const char *const names[WORKERS] = {"flush", "snapshot", "look", "rest", "long", "read"};
     struct workers *w = xcalloc(1, sizeof(*w));
     for (int i = 0; i < THREADS; i++) {
         struct worker_thread *t = &w->threads[i];

@@ -79,7 +79,11 @@ static void host_reply_begin(void *context, struct reply_slot *shard, struct rep
     reply->protocol = slot->protocol;
     reply->size_max = conn_output_max(slot->conn);
     *client = slot->conn;
+    shard->is_tracked = slot->conn->tracker.is_on;
+    shard->is_followed = slot->next != NULL;
     slot->begun = ticks_now();
+    if (shard->worker_us > 0 && ticks_from_us(shard->worker_us) != UINT64_MAX)
+        slot->begun -= ticks_from_us(shard->worker_us);
     slot->conn->server->script_begun = slot->begun;
     script_trail_forget(context, slot->conn);
     slot_begin(slot);

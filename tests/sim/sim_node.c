@@ -222,6 +222,7 @@ static enum status open_shard(struct sim *s, struct sim_node *n, struct error *e
         .lease = &n->lease,
         .digest_every = 8,
         .level_max = n->level_max,
+        .long_read_rows = s->options.seed % 3, /* 0: hardly any read is long */
         .always_fetch = s->options.seed % 2 == 0,
     };
     memcpy(options.hash_key, n->hash_key, sizeof(options.hash_key));

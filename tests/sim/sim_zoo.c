@@ -45,6 +45,7 @@ static const char *const templates[] = {
     "sort Ks alpha store Kl", "sort Kl by nosort get # store Kl", "sort Kz by * alpha store Kl",
     "swapdb 1 2", "flushdb", "flushdb async", "dbsize", "randomkey",
     "object encoding K?", "ttl K?", "debug digest",
+    "keys *", "lrange Kl 0 -1", "smembers Ks", "zrange Kz 0 -1", "xrange Kx - +", "dump K?",
     /* scripts: tabs where Lua wants blanks */
     "eval for\ti=1,9\tdo\tredis.call('rpush',KEYS[1],math.random(99),os.clock())\tend 1 Kl",
     "eval redis.call('hset',KEYS[1],'f',cjson.encode({redis.call('time'),tostring({})})) 1 Kh",

@@ -103,6 +103,9 @@ struct run {
     size_t fetched_key; /* KEYS: none; as the store was at this version */
     uint64_t fetched_version;
     bool is_fetched; /* there was one */
+    struct cache_view *view; /* NULL: none is open; of the rows that begin with prefix, */
+    struct bytes prefix;
+    struct model viewed; /* as they were then */
 };
 
 static struct kv *store_new(struct kv_mem_disk *disk)
@@ -323,6 +326,43 @@ static void fetch_a_stage(struct run *r, size_t i)
     }
 }
 
+static void open_view(struct run *r, size_t i)
+{
+    struct buf prefixes = {0};
+    r->prefix = buf_bytes(&r->model.keys[i]);
+    r->prefix.size = 1 + prng_below(&r->prng, r->prefix.size);
+    buf_append_sized(&prefixes, r->prefix);
+    r->view = cache_view_open(r->cache, buf_bytes(&prefixes), SIZE_MAX);
+    buf_clear(&prefixes);
+    for (size_t n = 0; n < KEYS; n++)
+        copy_row(&r->viewed, &r->model, n);
+}
+
+static void check_view(struct run *r)
+{
+    struct cache *cache = cache_view_load(r->view);
+    struct cache_cursor cursor;
+    struct bytes key, value;
+    cache_cursor_open(cache, &cursor, r->prefix, BYTES_NONE, FORWARD);
+    for (size_t i = 0; i < KEYS; i++) {
+        const struct bytes known = buf_bytes(&r->model.keys[i]);
+        if (!bytes_has_prefix(known, r->prefix))
+            continue;
+        assert_true(cache_is_viewed(r->cache, known));
+        assert_int_equal(cache_get(cache, known, &value), r->viewed.is_there[i]);
+        if (!r->viewed.is_there[i])
+            continue;
+        assert_true(cache_cursor_next(&cursor, &key, &value));
+        assert_true(bytes_equal(key, known));
+        assert_true(bytes_equal(value, buf_bytes(&r->viewed.values[i])));
+    }
+    cache_cursor_close(&cursor);
+    cache_free(cache);
+    cache_view_close(r->view);
+    r->view = NULL;
+    model_clear(&r->viewed);
+}
+
 /* One stage of a flush. */
 static void flush_a_stage(struct run *r)
 {
@@ -354,8 +394,12 @@ static void do_something(struct run *r)
         change(r, i);
     else if (what < 430)
         put_from_itself(r, i);
-    else if (what < 890)
+    else if (what < 885)
         get(r, i);
+    else if (what < 890 && r->view == NULL)
+        open_view(r, i);
+    else if (what < 890)
+        check_view(r);
     else if (what < 900)
         del_rows(r);
     else if (what < 930)
@@ -382,6 +426,8 @@ static void finish_cut(struct run *r)
 
 static void compare_with_store(struct run *r)
 {
+    if (r->view != NULL)
+        check_view(r);
     finish_cut(r);
     r->cut = cache_cut(r->cache);
     ingest(r);

@@ -12,6 +12,7 @@ static void begin(struct sw_world *w)
 {
     sw_init(w, 1 << 20, 64);
     w->options.always_fetch = true;
+    w->options.long_read_rows = 3;
     sw_lead(w);
     sw_write(w, NULL, "MSET a 1 b 2 c 3");
     char text[64];
@@ -178,6 +179,78 @@ static void who_left_while_his_row_was_read_is_not_answered(void **state)
     end(&w, r, 2);
 }
 
+static void write_now(struct sw_world *w, const char *text)
+{
+    w->holds_fetches = false;
+    sw_write(w, NULL, text);
+    sw_settle(w);
+    w->holds_fetches = true;
+}
+
+static void a_long_read_sees_its_moment_while_others_go_on(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[3] = {{.slot.owner = "x"}, {.slot.owner = "x"}, {.slot.owner = "y"}};
+    begin(&w);
+    write_now(&w, "HDEL h f1 f2");
+    write_now(&w, "HSET h f0 before");
+    sw_read(&w, &r[0], "HVALS h");
+    sw_read(&w, &r[1], "HGET h f0");
+    turns(&w);
+    sw_write(&w, &r[2], "HSET h f0 after f1 after");
+    turns(&w);
+    assert_string_equal(sw_reply(&r[2]), ":1\r\n");
+    assert_false(shard_flush(w.shard));
+    sw_work(&w);
+    sw_work(&w);
+    turns(&w);
+    assert_int_equal(w.durable, w.commit);
+    assert_string_equal(sw_reply(&r[0]), "");
+    assert_string_equal(sw_reply(&r[1]), "");
+    sw_fetch(&w, 0);
+    turns(&w);
+    assert_memory_equal(sw_reply(&r[0]), "*598\r\n", 6);
+    assert_non_null(strstr(sw_reply(&r[0]), "before"));
+    assert_null(strstr(sw_reply(&r[0]), "after"));
+    assert_string_equal(sw_reply(&r[1]), "$5\r\nafter\r\n");
+    end(&w, r, 3);
+}
+
+static void a_long_read_that_was_left_holds_nobody(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "x"}};
+    begin(&w);
+    sw_read(&w, &r[0], "KEYS *");
+    turns(&w);
+    shard_forget(w.shard, &r[0].slot);
+    sw_read(&w, &r[1], "DBSIZE");
+    turns(&w);
+    assert_string_equal(sw_reply(&r[1]), ":4\r\n");
+    sw_fetch(&w, 0);
+    assert_string_equal(sw_reply(&r[0]), "");
+    end(&w, r, 2);
+}
+
+static void a_long_read_leaves_out_only_what_the_log_has_expired(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin(&w);
+    write_now(&w, "PEXPIRE a 60000");
+    const uint64_t entries = w.log_count;
+    w.wall_ms += 61000;
+    sw_read(&w, &r, "KEYS [ab]");
+    turns(&w);
+    assert_true(w.log_count > entries);
+    sw_fetch(&w, 0);
+    assert_string_equal(sw_reply(&r), "*1\r\n$1\r\nb\r\n");
+    end(&w, &r, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -186,6 +259,9 @@ int main(void)
         cmocka_unit_test(a_row_that_changes_while_it_is_read_is_the_new_one),
         cmocka_unit_test(an_element_of_a_large_object_is_fetched_behind_its_key),
         cmocka_unit_test(who_left_while_his_row_was_read_is_not_answered),
+        cmocka_unit_test(a_long_read_sees_its_moment_while_others_go_on),
+        cmocka_unit_test(a_long_read_that_was_left_holds_nobody),
+        cmocka_unit_test(a_long_read_leaves_out_only_what_the_log_has_expired),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,116 @@
+/* long_read.c -- see long_read.h. */
+
+#include "command/long_read.h"
+
+#include <stdlib.h>
+
+#include "command/keyspec.h"
+#include "command/settings.h"
+#include "keyspace/object.h"
+#include "keyspace/view.h"
+
+#define ROW_BYTES 256    /* take as long to read as one row more */
+#define CHUNK_BYTES 4096 /* of a string in one row */
+/* Rows that are not flushed must be copied for the view. Where they are more than these and half
+ * of all, the read is one of memory, and hardly takes longer than the copy. */
+#define DIRTY_ROWS 1024
+
+struct long_read {
+    struct view *view;
+    struct exec exec;
+    struct settings settings;
+    struct arena arena;
+    struct buf out;
+};
+
+static struct view *view_of_keys(struct exec *x, size_t dirty_max)
+{
+    struct key_list keys;
+    if (!keyspec_extract(x, &keys))
+        return NULL;
+    struct bytes *names = arena_alloc(x->arena, keys.count * sizeof(*names));
+    for (size_t i = 0; i < keys.count; i++)
+        names[i] = x->args[keys.keys[i].position];
+    return view_open(x->keyspace, x->db, names, keys.count, dirty_max);
+}
+
+bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
+{
+    if (x->long_rows == 0 || rows + bytes / ROW_BYTES < x->long_rows || x->in_script ||
+        (x->command->flags & CMD_BLOCKING))
+        return false;
+    struct view *view = view_of_keys(x, DIRTY_ROWS + rows / 2);
+    if (view == NULL)
+        return false;
+    struct long_read *r = xcalloc(1, sizeof(*r));
+    r->view = view;
+    r->settings = *x->settings;
+    arena_init(&r->arena);
+    struct bytes *args = arena_alloc(&r->arena, x->arg_count * sizeof(*args));
+    for (uint32_t i = 0; i < x->arg_count; i++)
+        args[i] = arena_copy(&r->arena, x->args[i]);
+    r->exec = (struct exec){
+        .settings = &r->settings,
+        .command = x->command,
+        .args = args,
+        .arg_count = x->arg_count,
+        .db = x->db,
+        .arena = &r->arena,
+        .reply = {.out = &r->out, .protocol = x->reply.protocol, .size_max = x->reply.size_max},
+        .level = x->level,
+    };
+    x->long_rows = 0;
+    x->long_read = r;
+    return true;
+}
+
+bool long_read_takes_lookups(struct exec *x, uint64_t rows, uint64_t bytes)
+{
+    return !cache_has_all(keyspace_cache(x->keyspace)) && long_read_takes(x, rows, bytes);
+}
+
+bool long_read_takes_part(struct exec *x, const struct object *o, uint64_t count)
+{
+    if (o->type == TYPE_STRING)
+        return count > CHUNK_BYTES && long_read_takes_lookups(x, count / CHUNK_BYTES, count);
+    count = MIN(count, o->count);
+    return count > 0 && long_read_takes(x, count, o->size_bytes / o->count * count);
+}
+
+void long_read_run(struct long_read *r)
+{
+    r->exec.keyspace = view_enter(r->view);
+    r->exec.command->run(&r->exec);
+    view_leave(r->view);
+    arena_reset(&r->arena);
+}
+
+const struct command *long_read_reply(struct long_read *r, struct reply *reply)
+{
+    struct exec *x = &r->exec;
+    struct buf *out = x->reply.out = reply->out;
+    if (out == NULL)
+        return x->command;
+    x->reply.is_cut |= reply->size_max > 0 && out->size + r->out.size > reply->size_max;
+    if (x->reply.is_cut) {
+        reply_end_cut(x, out->size);
+    } else if (out->size > 0) {
+        buf_append_bytes(out, buf_bytes(&r->out));
+    } else { /* without a copy */
+        buf_clear(out);
+        *out = r->out;
+        buf_init(&r->out);
+    }
+    *reply = x->reply;
+    return x->command;
+}
+
+void long_read_free(struct long_read *r)
+{
+    if (r == NULL)
+        return;
+    view_close(r->view);
+    arena_clear(&r->arena);
+    buf_clear(&r->out);
+    free(r);
+}

@@ -1,0 +1,40 @@
+/* long_read.h -- a read that would hold the data loop for long runs in a worker instead.
+ *
+ *     data loop:  the command opens its keys, asks long_read_takes(), and returns
+ *     worker:     the same command runs again, on a view of that moment (keyspace/view.h)
+ *     data loop:  its reply is delivered
+ *
+ * Only a read by itself does so: not one in a transaction, a script or the log. Such a command may
+ * use its arguments, the settings and its keys, but not the host. */
+
+#ifndef COMMAND_LONG_READ_H
+#define COMMAND_LONG_READ_H
+
+#include "command/command.h"
+
+#define LONG_READ_ROWS 16384 /* some 4 ms from the store */
+
+struct long_read;
+struct object;
+
+/* For commands, with all their keys opened, before they read so many rows of so many bytes.
+ * true: a worker takes over. The command ends, and what it has replied is dropped. */
+bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes);
+/* The same for rows that are looked up one by one. That is faster in the data loop while its cache
+ * holds the whole state. */
+bool long_read_takes_lookups(struct exec *x, uint64_t rows, uint64_t bytes);
+/* The same for count elements of o, or bytes of a string. */
+bool long_read_takes_part(struct exec *x, const struct object *o, uint64_t count);
+/* The same before each step of a walk whose end is not known: it has come over count elements. */
+static inline bool long_read_takes_rest(struct exec *x, const struct object *o, uint64_t count)
+{
+    return (count & (count - 1)) == 0 && long_read_takes_part(x, o, 2 * count);
+}
+
+/* In any thread. */
+void long_read_run(struct long_read *r);
+/* Adds what it has replied to a client's reply; returns the command. */
+const struct command *long_read_reply(struct long_read *r, struct reply *reply);
+void long_read_free(struct long_read *r); /* NULL: nothing */
+
+#endif

@@ -1,0 +1,102 @@
+/* view.c -- see view.h. */
+
+#include "keyspace/view.h"
+
+#include <stdlib.h>
+
+#include "keyspace/keyspace_state.h"
+
+struct view {
+    struct cache_view *rows;
+    struct keyspace *keyspace; /* without a cache until it is entered; NULL once it was left */
+};
+
+static void add_key(struct keyspace *k, uint32_t db, struct bytes name, struct buf *prefixes)
+{
+    const struct bytes key = keyspace_row_key(k, db, name);
+    struct bytes row;
+    struct meta m = {0};
+    buf_append_sized(prefixes, key);
+    if (cache_get(k->cache, key, &row))
+        meta_decode(key, row, &m);
+    uint8_t items[9] = {'I'};
+    put_be64(items + 1, m.version);
+    if (m.version != 0)
+        buf_append_sized(prefixes, bytes_of(items, sizeof(items)));
+}
+
+static void add_database(struct keyspace *k, uint32_t db, struct buf *prefixes)
+{
+    uint8_t keys[5] = {'K'};
+    put_be32(keys + 1, keyspace_database_number(k, db));
+    buf_append_sized(prefixes, bytes_of(keys, sizeof(keys)));
+    if (k->now_counters.databases[db].timed > 0) /* a hash is gone with its last field */
+        buf_append_sized(prefixes, BYTES("I"));
+}
+
+/* One is enough: the entry that expires it takes the log clock past the others. */
+static void note_first_due(struct keyspace *k)
+{
+    uint8_t from[9] = {'X'}, to[9] = {'X'};
+    struct cache_cursor cursor;
+    struct bytes key, value;
+    if (k->now <= k->log_clock || k->due_rule == DUE_STAYS)
+        return;
+    put_be64(from + 1, k->log_clock + 1);
+    put_be64(to + 1, k->now + 1);
+    cache_cursor_open(k->cache, &cursor, bytes_of(from, sizeof(from)), bytes_of(to, sizeof(to)),
+                      FORWARD);
+    if (cache_cursor_next(&cursor, &key, &value))
+        keyspace_note_due(k, get_be32(bytes_data(key) + sizeof(from)),
+                          bytes_from(key, EXPIRY_KEY_NAME), get_be64(bytes_data(key) + 1));
+    cache_cursor_close(&cursor);
+}
+
+struct view *view_open(struct keyspace *k, uint32_t db, const struct bytes *names, size_t count,
+                       size_t dirty_max)
+{
+    CHECK(k->is_reading);
+    struct buf prefixes = {0};
+    for (size_t i = 0; i < count; i++)
+        add_key(k, db, names[i], &prefixes);
+    if (count == 0)
+        add_database(k, db, &prefixes);
+    struct cache_view *rows = cache_view_open(k->cache, buf_bytes(&prefixes), dirty_max);
+    buf_clear(&prefixes);
+    if (rows == NULL)
+        return NULL;
+    if (count == 0)
+        note_first_due(k);
+
+    struct view *v = xmalloc(sizeof(*v));
+    struct keyspace *copy = xcalloc(1, sizeof(*copy));
+    memcpy(copy->hash_key, k->hash_key, sizeof(k->hash_key));
+    copy->applied = k->applied;
+    copy->now_counters = k->now_counters;
+    copy->now = k->now;
+    copy->due_rule = k->due_rule;
+    *v = (struct view){rows, copy};
+    return v;
+}
+
+void view_close(struct view *v)
+{
+    cache_view_close(v->rows);
+    free(v->keyspace);
+    free(v);
+}
+
+struct keyspace *view_enter(struct view *v)
+{
+    v->keyspace->cache = cache_view_load(v->rows);
+    keyspace_read_begin(v->keyspace, v->keyspace->now);
+    return v->keyspace;
+}
+
+void view_leave(struct view *v)
+{
+    struct cache *cache = v->keyspace->cache;
+    keyspace_close(v->keyspace);
+    cache_free(cache);
+    v->keyspace = NULL;
+}

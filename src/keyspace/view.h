@@ -1,0 +1,25 @@
+/* view.h -- some keys as a read sees them now, for another thread, while the keyspace goes on.
+ *
+ *     data loop:  view_open()                                        view_close()
+ *     worker:                 view_enter(), any reads, view_leave() */
+
+#ifndef KEYSPACE_VIEW_H
+#define KEYSPACE_VIEW_H
+
+#include "keyspace/keyspace.h"
+
+struct view;
+
+/* Within a read: of the keys names[0 .. count) of db with their values, or for count 0 of the names
+ * of all its keys. NULL: more than dirty_max rows would have to be copied.
+ * The view judges expiry as the read does, and tells it of keys that the log has yet to expire
+ * (keyspace_met_due); for named keys the caller has done so by opening them. */
+struct view *view_open(struct keyspace *k, uint32_t db, const struct bytes *names, size_t count,
+                       size_t dirty_max);
+void view_close(struct view *v);
+
+/* Once. The keyspace is read-only, and wrong about all that was not asked for. */
+struct keyspace *view_enter(struct view *v);
+void view_leave(struct view *v);
+
+#endif

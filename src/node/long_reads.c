@@ -1,0 +1,111 @@
+/* long_reads.c -- reads that run in WORKER_LONG (command/long_read.h), and their replies.
+ *
+ * A long read took effect when it was handed over. Later reads of its connection wait all the same
+ * (cold.c), or their replies would pile up behind it, beyond the connection's output limit. */
+
+#include "node/shard_internal.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#define LONG_READS_MAX 64 /* each holds a view; further ones run in the data loop */
+
+struct long_job {
+    struct queue_node node; /* of shard.long_reads */
+    struct job job;
+    struct shard *shard;
+    struct long_read *read;
+    struct record record;
+    struct batch *later; /* reads of its connection; NULL: they wait no more */
+    atomic_bool is_unwanted;
+    bool has_run;
+    uint64_t took_us;
+};
+
+static void work(struct job *job)
+{
+    struct long_job *j = container_of(job, struct long_job, job);
+    const struct shard_options *o = &j->shard->o;
+    const bool node_stops = o->workers.pause != NULL && !o->workers.pause(o->workers.context, 0);
+    if (node_stops || atomic_load(&j->is_unwanted))
+        return;
+    const uint64_t began_us = o->clock.boot_us(o->clock.context);
+    long_read_run(j->read);
+    j->took_us = o->clock.boot_us(o->clock.context) - began_us;
+    j->has_run = true;
+}
+
+static void release_later(struct long_job *j)
+{
+    if (j->later != NULL && --j->later->missing_rows == 0)
+        cold_fetched(j->shard, j->later);
+    j->later = NULL;
+}
+
+static void job_free(struct long_job *j)
+{
+    j->shard->long_count--;
+    queue_remove(&j->node);
+    long_read_free(j->read);
+    free(j);
+}
+
+static void done(struct job *job)
+{
+    struct long_job *j = container_of(job, struct long_job, job);
+    struct shard *s = j->shard;
+    struct reply_slot *slot = j->record.slot;
+    if (!j->has_run) {
+        shard_refuse(s, &j->record, "ERR this node stops, not executed");
+    } else if (slot != NULL) {
+        struct reply reply = {.protocol = 2};
+        void *client;
+        j->record.slot = NULL;
+        slot->record = NULL;
+        slot->worker_us = j->took_us;
+        s->o.host->reply_begin(s->o.context, slot, &reply, &client);
+        const struct command *command = long_read_reply(j->read, &reply);
+        s->o.host->reply_end(s->o.context, slot, &reply, command);
+    }
+    release_later(j);
+    job_free(j);
+    s->purging = true; /* a grave may have waited for its view */
+}
+
+uint64_t long_reads_rows(const struct shard *s)
+{
+    if (s->long_count == LONG_READS_MAX || s->install.step != INSTALL_NONE)
+        return 0;
+    return s->o.long_read_rows > 0 ? s->o.long_read_rows : LONG_READ_ROWS;
+}
+
+void long_reads_begin(struct shard *s, struct long_read *read, struct record *record)
+{
+    struct long_job *j = xcalloc(1, sizeof(*j));
+    j->job = (struct job){work, done};
+    j->shard = s;
+    j->read = read;
+    j->later = cold_hold(s, record->slot->owner);
+    record_move(&j->record, record);
+    queue_push_back(&s->long_reads, &j->node);
+    s->long_count++;
+    s->o.workers.submit(s->o.workers.context, WORKER_LONG, &j->job);
+}
+
+void long_reads_forgotten(struct shard *s, const struct record *record)
+{
+    const struct queue *all = &s->long_reads;
+    for (struct queue_node *n = queue_first(all); n != NULL; n = queue_next(all, n)) {
+        struct long_job *j = container_of(n, struct long_job, node);
+        if (&j->record != record)
+            continue;
+        atomic_store(&j->is_unwanted, true);
+        release_later(j); /* a new connection may get the address of this one */
+    }
+}
+
+void long_reads_free_all(struct shard *s)
+{
+    while (!queue_is_empty(&s->long_reads))
+        job_free(container_of(queue_first(&s->long_reads), struct long_job, node));
+}

@@ -1,0 +1,84 @@
+"""long_read_tests.py -- reads of very many rows, which run beside the data loop (src/command/long_read.h)."""
+import glob
+import time
+
+from avow import Client, Cluster, Node
+
+COUNT = 20000
+FILL = """for i = 1, ARGV[1] do
+    redis.call('SET', 'key:' .. i, i) redis.call('HSET', 'hash', i, i) redis.call('RPUSH', 'list', i)
+    redis.call('SADD', 'set', 'm' .. i) redis.call('ZADD', 'zset', i / 3, 'm' .. i) redis.call('XADD', 'stream', i .. '-0', 'f', i)
+end"""
+CHANGES = ["DEL key:7", "SET new 1", "HDEL hash 5", "HSET hash 6 x", "HEXPIRE hash 1000 FIELDS 1 9", "LTRIM list 1500 -1", "LPUSH list x",
+           "SREM set m1", "SADD other m2 x", "ZREMRANGEBYRANK zset 10 1500", "ZADD zset 20 x", "XDEL stream 9", "SETBIT string 9 1"]
+READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 19999", "SMEMBERS set", "SUNION set other none",
+         "SDIFF set other", "SINTERCARD 2 set set", "ZREVRANGEBYSCORE zset +inf 1 WITHSCORES", "ZINTER 2 zset set WITHSCORES",
+         "XRANGE stream - +", "XINFO STREAM stream FULL COUNT 0", "DUMP zset", "DUMP stream", "GET string", "BITCOUNT string"]
+
+
+def worker_ns(node: Node) -> int:
+    """How long the thread of long reads has run."""
+    for task in glob.glob("/proc/%d/task/*" % node.process.pid):
+        with open(task + "/comm") as name, open(task + "/schedstat") as times:
+            if name.read() == "long\n":
+                return int(times.read().split()[0])
+    raise AssertionError("no such thread")
+
+
+def filled(cluster: Cluster) -> Node:
+    cluster.form()
+    node = cluster.nodes[-1]
+    node.call("EVAL", FILL, 0, COUNT)
+    node.call("SET", "string", "text" * (2 << 20))
+    node.call("SAVE")
+    for words in CHANGES:
+        node.call(*words.split())
+    return node
+
+
+def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
+    """In a transaction they run in the data loop."""
+    with Cluster(3, namespaces=False, options=["--cache-size", "8mb"]) as cluster:
+        node = filled(cluster)
+        client = Client(node.address)
+        for words in map(str.split, READS):
+            before = worker_ns(node)
+            client.send(*words)
+            client.send("GET", "new")
+            got = client.receive()
+            assert client.receive() == b"1"
+            client.call("MULTI")
+            client.call(*words)
+            assert client.call("EXEC") == [got], words
+            assert worker_ns(node) > before, words
+        cluster.check_logs()
+
+
+def long_reads_outlive_their_keys_and_their_clients() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = filled(cluster)
+        whole = node.call("DUMP", "zset")
+        before = int(node.info("stats")["keyspace_hits"])
+        clients = [Client(node.address) for _ in range(70)]  # more than the worker queues
+        for client in clients:
+            client.send("DUMP", "zset")
+        end = time.monotonic() + 30
+        while int(node.info("stats")["keyspace_hits"]) < before + len(clients):
+            assert time.monotonic() < end
+        for client in clients[::2]:
+            client.close()
+        node.call("FLUSHALL")
+        node.call("SAVE")
+        assert all(client.receive() == whole for client in clients[1::2])
+        while node.info("memory")["lazyfree_pending_objects"] != "0":
+            assert time.monotonic() < end + 30, "graves that were viewed stay"
+            time.sleep(0.05)
+        node.call("EVAL", FILL, 0, COUNT)
+        node.call("SAVE")
+        for client in clients[1::2]:
+            client.send("KEYS", "*")
+        assert node.terminate() == 0, node.log_tail()
+        cluster.check_logs()
+
+
+TESTS = [a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients]
