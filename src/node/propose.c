@@ -15,7 +15,6 @@
 #include "node/shard_internal.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "base/encode.h"
 #include "base/log.h"
@@ -463,21 +462,17 @@ static uint64_t deadline(const struct shard *s, const struct record *record)
     return MAX(shard_deadline(s, record), s->settled_us + s->o.quorum_wait_ms * 1000);
 }
 
-static void refuse_all(struct shard *s, struct batch *b, const char *error)
+static void refuse_all(struct shard *s, struct batch *b)
 {
     for (uint32_t i = 0; i < b->count; i++)
-        shard_refuse(s, batch_record(b, i), error);
+        shard_time_out(s, batch_record(b, i),
+                       "CLUSTERDOWN no majority of the cluster took the request", "not executed");
     batch_free(&s->pool, b);
 }
 
 /* From the front of what was never mailed: the requests leave, then their clients are told. */
 static void withdraw(struct shard *s)
 {
-    char error[160];
-    snprintf(error, sizeof(error),
-             "CLUSTERDOWN no majority of the cluster took the request within %" PRIu64
-             " ms, not executed",
-             s->o.quorum_wait_ms);
     struct batch *b;
     while ((b = first_unsealed(s)) != NULL) {
         uint32_t count = 0;
@@ -492,7 +487,7 @@ static void withdraw(struct shard *s)
             queue_remove(&b->node);
             drop(s, b);
         }
-        refuse_all(s, gone, error);
+        refuse_all(s, gone);
         s->stalled = true;
     }
 }
@@ -500,15 +495,12 @@ static void withdraw(struct shard *s)
 /* Mailed once, in whatever term: nobody knows. The batch stays until it is settled or cannot be. */
 static void give_up(struct shard *s)
 {
-    char error[160];
-    snprintf(error, sizeof(error),
-             "UNCERTAIN no majority of the cluster confirmed the request within %" PRIu64
-             " ms, may or may not have been executed",
-             s->o.quorum_wait_ms);
     for (struct batch *b = first_sealed(s); b != NULL; b = next_sealed(s, b)) {
         while (b->done < b->count && deadline(s, batch_record(b, b->done)) <= s->now_us) {
             s->stalled = true;
-            shard_refuse(s, batch_record(b, b->done++), error);
+            shard_time_out(s, batch_record(b, b->done++),
+                           "UNCERTAIN no majority of the cluster confirmed the request",
+                           "may or may not have been executed");
         }
         if (b->done < b->count)
             return;

@@ -15,9 +15,6 @@
 
 #include "node/shard_internal.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "base/encode.h"
 #include "base/panic.h"
 #include "node/lease.h"
@@ -477,17 +474,15 @@ static uint64_t read_deadline(const struct shard *s, const struct record *record
 
 static void refuse_late(struct shard *s, struct batch *b)
 {
-    char error[160] = SHARD_LOADING_TEXT;
-    if (s->service != SERVICE_LOADING)
-        snprintf(error, sizeof(error),
-                 "CLUSTERDOWN no majority of the cluster confirmed the read within %" PRIu64
-                 " ms, not executed",
-                 s->o.quorum_wait_ms);
     for (b->late = waiting_from(b); b->late < b->count; b->late++) {
         struct record *record = batch_record(b, b->late);
         if (read_deadline(s, record) > s->now_us)
             return;
-        shard_refuse(s, record, error);
+        if (s->service == SERVICE_LOADING)
+            shard_refuse(s, record, SHARD_LOADING_TEXT);
+        else
+            shard_time_out(s, record, "CLUSTERDOWN no majority of the cluster confirmed the read",
+                           "not executed");
     }
 }
 

@@ -2,6 +2,8 @@
 
 #include "node/shard_internal.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/log.h"
@@ -136,6 +138,14 @@ bool shard_mail(struct shard *s, const struct consensus_mail *mail)
 uint64_t shard_deadline(const struct shard *s, const struct record *record)
 {
     return record->since_us + s->o.quorum_wait_ms * 1000;
+}
+
+void shard_time_out(struct shard *s, struct record *record, const char *what, const char *outcome)
+{
+    char error[160];
+    snprintf(error, sizeof(error), "%s within %" PRIu64 " ms, %s", what, s->o.quorum_wait_ms,
+             outcome);
+    shard_refuse(s, record, error);
 }
 
 void shard_refuse(struct shard *s, struct record *record, const char *error)

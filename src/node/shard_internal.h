@@ -171,6 +171,8 @@ static inline bool shard_admits(const struct shard *s, const struct reply_slot *
 bool shard_mail(struct shard *s, const struct consensus_mail *mail);
 /* The record is answered by an error, and nobody waits any more. */
 void shard_refuse(struct shard *s, struct record *record, const char *error);
+/* By the error "<what> within <quorum-wait-ms> ms, <outcome>". */
+void shard_time_out(struct shard *s, struct record *record, const char *what, const char *outcome);
 /* When a record has waited for as long as anybody may. */
 uint64_t shard_deadline(const struct shard *s, const struct record *record);
 
