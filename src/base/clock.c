@@ -28,3 +28,8 @@ uint64_t clock_boot_us(void)
 {
     return now_us(CLOCK_BOOTTIME);
 }
+
+uint64_t clock_thread_us(void)
+{
+    return now_us(CLOCK_THREAD_CPUTIME_ID);
+}

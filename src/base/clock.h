@@ -9,5 +9,7 @@
 uint64_t clock_wall_ms(void);  /* since 1970 */
 uint64_t clock_wall_us(void);
 uint64_t clock_boot_us(void);  /* CLOCK_BOOTTIME: monotonic, goes on while the machine sleeps */
+/* Processor time of the calling thread. */
+uint64_t clock_thread_us(void);
 
 #endif

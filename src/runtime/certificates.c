@@ -80,6 +80,16 @@ static void use_cache(SSL_CTX *context, const struct tls_options *o)
     SSL_CTX_set_num_tickets(context, 1);
 }
 
+/* OpenSSL completes a certificate without a chain from the authorities, and verifies it for that,
+ * in each handshake. Here it does once. The root stays out: the other end has to have it anyway. */
+static void complete_chain(SSL_CTX *context)
+{
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get0_chain_certs(context, &chain);
+    if (chain == NULL && SSL_CTX_build_cert_chain(context, SSL_BUILD_CHAIN_FLAG_NO_ROOT) != 1)
+        ERR_clear_error(); /* of another authority: it is sent as it is */
+}
+
 /* What both ends of a connection have in common. */
 static enum status make_context(const struct tls_options *o, const struct tls_pair *pair,
                                 SSL_CTX **context, struct error *e)
@@ -96,6 +106,8 @@ static enum status make_context(const struct tls_options *o, const struct tls_pa
     enum status status = certificate_files_pair(made, pair, e);
     if (status == STATUS_OK)
         status = certificate_files_authorities(made, o->ca_file, o->ca_dir, e);
+    if (status == STATUS_OK)
+        complete_chain(made);
     if (status == STATUS_OK)
         status = use_protocols(made, o->protocols, e);
     return status == STATUS_OK ? use_ciphers(made, o, e) : status;

@@ -21,11 +21,19 @@ static ssize_t outcome(struct stream *s, int result)
     }
 }
 
+/* SSL_get_error() would take an older error of the thread for one of this call. Clearing walks the
+ * whole queue, even an empty one. */
+static void forget_errors(void)
+{
+    if (ERR_peek_error() != 0)
+        ERR_clear_error();
+}
+
 static ssize_t tls_read(struct stream *s, void *to, size_t size)
 {
     size_t done = 0;
     int got = 1;
-    ERR_clear_error();
+    forget_errors();
     while (done < size) {
         got = SSL_read(s->tls, (char *)to + done, (int)MIN(size - done, INT_MAX));
         if (got <= 0)
@@ -42,7 +50,7 @@ static ssize_t tls_read(struct stream *s, void *to, size_t size)
 static ssize_t tls_write(struct stream *s, const void *from, size_t size)
 {
     size_t done = 0;
-    ERR_clear_error();
+    forget_errors();
     while (done < size) { /* a record at a time */
         const int put = SSL_write(s->tls, (const char *)from + done,
                                   (int)MIN(size - done, INT_MAX));

@@ -6,11 +6,11 @@
  *             <-------------------------------------------------- IO_RETURNED
  *             conn_socket_place(): it has little to do */
 
+#include "base/clock.h"
 #include "server/conn.h"
 
 #include <event2/event.h>
 #include <sys/socket.h>
-#include <time.h>
 
 #include "base/panic.h"
 #include "runtime/loop.h"
@@ -114,14 +114,12 @@ bool conn_socket_has_failed(const struct conn *c)
 
 void conns_look_at_load(struct server *s)
 {
-    struct timespec cpu;
     struct io_load *load = &s->io_load;
     const uint64_t limit = (uint64_t)s->config.io_threads_load;
-    if (clock_gettime(CLOCK_THREAD_CPUTIME_ID, &cpu) != 0)
-        panic("clock_gettime failed");
-    const uint64_t cpu_us = (uint64_t)cpu.tv_sec * 1000000 + (uint64_t)cpu.tv_nsec / 1000;
+    const uint64_t cpu_us = clock_thread_us();
     const uint64_t used_us = cpu_us - load->cpu_us, since_us = s->now_us - load->looked_us;
     load->cpu_us = cpu_us;
+    load->percent = used_us * 100 / MAX(since_us, 1);
     load->looked_us = s->now_us;
     if (s->io == NULL || io_threads_wanted(s->io) == 0) {
         load->is_high = false;

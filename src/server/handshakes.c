@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <event2/event_struct.h>
+#include <limits.h>
 #include <netdb.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -32,6 +33,10 @@
 #define LEAST 32                           /* also while no more clients may come: they are told */
 #define LOOK_US UINT64_C(100000)           /* between two looks at those that take long */
 #define NICE 5                             /* the loops are at 0 */
+#define SCARCE_US UINT64_C(20000)          /* after a preemption processors count as scarce */
+#define STEP_US 100                        /* of work between two rests, at least */
+#define REST_TIMES 2                       /* of that work; 4 gave commands nothing more */
+#define REST_US_MAX UINT64_C(10000)
 #define RECORD_HANDSHAKE 0x16              /* TLS's first byte */
 
 struct handshake {
@@ -53,10 +58,14 @@ struct handshakes {
     struct event listening[LISTEN_SOCKETS_MAX];
     bool listens;
     struct listen_rest rest;
-    struct queue under_way;
-    size_t count;
+    struct queue under_way; /* it is the client's turn */
+    struct queue heard;     /* it has said its first bytes, and waits for us */
+    size_t count;           /* of both */
     struct mailbox *done; /* struct stream; with those under way HANDSHAKES_MAX at most */
     struct complaints failures, plain_text;
+    long preemptions; /* of the thread, and its processor time, at the last step */
+    uint64_t cpu_us, scarce_until_us;
+    atomic_bool is_busy; /* the data loop */
     pthread_t thread;
     bool has_thread;
     atomic_bool ends;
@@ -151,15 +160,35 @@ static bool begin(struct handshake *hs)
     return true;
 }
 
-static void on_ready(evutil_socket_t fd, short what, void *context)
+/* Between the messages of a handshake. A low priority is not enough where processors are scarce:
+ * the scheduler still lets a thread finish its slice, milliseconds, while commands wait. So this
+ * one rests as long as it is being preempted; with a processor to itself it never does. SCHED_IDLE
+ * would spare commands more, but let no client in on a machine that is always busy. */
+static void give_way(const SSL *tls, int where, int result)
 {
-    (void)fd;
-    (void)what;
-    struct handshake *hs = context;
-    if (hs->tls == NULL && !begin(hs))
+    (void)where;
+    (void)result;
+    struct handshakes *h = SSL_get_app_data(tls);
+    struct rusage used;
+    const uint64_t now_us = clock_boot_us(), cpu_us = clock_thread_us();
+    if (cpu_us - h->cpu_us < STEP_US)
         return;
+    if (getrusage(RUSAGE_THREAD, &used) == 0 && used.ru_nivcsw > h->preemptions) {
+        h->preemptions = used.ru_nivcsw;
+        h->scarce_until_us = now_us + SCARCE_US;
+    }
+    if (now_us < h->scarce_until_us && atomic_load(&h->is_busy))
+        loop_nap(MIN((cpu_us - h->cpu_us) * REST_TIMES, REST_US_MAX));
+    h->cpu_us = cpu_us;
+}
+
+static void go_on(struct handshake *hs)
+{
     ERR_clear_error();
+    SSL_set_app_data(hs->tls, hs->all);
+    SSL_set_info_callback(hs->tls, give_way);
     const int result = SSL_do_handshake(hs->tls);
+    SSL_set_info_callback(hs->tls, NULL);
     if (result == 1) {
         succeed(hs);
         return;
@@ -169,6 +198,33 @@ static void on_ready(evutil_socket_t fd, short what, void *context)
     case SSL_ERROR_WANT_WRITE: wait_for(hs, EV_WRITE); return;
     default: end(hs, failure(hs));
     }
+}
+
+static void on_ready(evutil_socket_t fd, short what, void *context)
+{
+    (void)fd;
+    (void)what;
+    struct handshake *hs = context;
+    if (hs->tls != NULL) {
+        go_on(hs);
+        return;
+    }
+    queue_remove(&hs->node);
+    queue_push_back(&hs->all->heard, &hs->node);
+}
+
+/* One at a time, after all that have begun were served: in a crowd the first clients are done
+ * first, and no client's time runs while it waits for others. */
+static void begin_next(struct handshakes *h)
+{
+    struct queue_node *node = queue_pop_front(&h->heard);
+    if (node == NULL)
+        return;
+    struct handshake *hs = container_of(node, struct handshake, node);
+    hs->begun_us = clock_boot_us();
+    queue_push_back(&h->under_way, node);
+    if (begin(hs))
+        go_on(hs);
 }
 
 static void wait_for(struct handshake *hs, short what)
@@ -248,8 +304,10 @@ static void *handshakes_main(void *context)
         log_warn("client", "handshakes do not give way to commands", "error=\"%s\"",
                  strerror(errno));
     while (!atomic_load(&h->ends)) {
-        loop_wait(h->loop, clock_boot_us() + LOOK_US);
-        end_slow(h, clock_boot_us());
+        const uint64_t now_us = clock_boot_us(); /* what was said before this is heard now */
+        loop_wait(h->loop, queue_is_empty(&h->heard) ? now_us + LOOK_US : 0);
+        end_slow(h, now_us);
+        begin_next(h);
         set_listening(h, has_room(h));
     }
     return NULL;
@@ -267,10 +325,12 @@ enum status handshakes_open(const struct config *config, struct certificates *ce
     atomic_init(&h->room, (size_t)config->maxclients);
     h->done = mailbox_new(sizeof(struct stream), HANDSHAKES_MAX);
     queue_init(&h->under_way);
+    queue_init(&h->heard);
+    /* A crowd waits here for seconds. Turned away, TCP would retry at ever longer intervals. */
+    const int backlog = (int)MIN(MAX(config->tcp_backlog, config->maxclients), INT_MAX);
     enum status status = loop_new(&h->loop, e);
     if (status == STATUS_OK)
-        status = listen_on(config->bind, (int)config->tls_port, (int)config->tcp_backlog,
-                           &h->sockets, e);
+        status = listen_on(config->bind, (int)config->tls_port, backlog, &h->sockets, e);
     if (status != STATUS_OK) {
         handshakes_close(h);
         return status;
@@ -283,6 +343,12 @@ enum status handshakes_open(const struct config *config, struct certificates *ce
     h->has_thread = true;
     *handshakes = h;
     return STATUS_OK;
+}
+
+void handshakes_set_busy(struct handshakes *h, bool is_busy)
+{
+    if (h != NULL)
+        atomic_store_explicit(&h->is_busy, is_busy, memory_order_relaxed);
 }
 
 void handshakes_set_room(struct handshakes *h, uint64_t clients)
@@ -309,7 +375,7 @@ void handshakes_close(struct handshakes *h)
     }
     while (handshakes_take(h, &s))
         stream_close(&s);
-    while ((node = queue_first(&h->under_way)) != NULL)
+    while ((node = queue_first(&h->under_way)) != NULL || (node = queue_first(&h->heard)) != NULL)
         end(container_of(node, struct handshake, node), NULL);
     if (h->has_thread)
         set_listening(h, false);

@@ -24,6 +24,8 @@ enum status handshakes_open(const struct config *config, struct certificates *ce
                             struct error *e) MUST_CHECK;
 /* So many more clients may come: their descriptors are those that handshakes may take. */
 void handshakes_set_room(struct handshakes *h, uint64_t clients);
+/* The data loop has much to do: handshakes slow down where processors are scarce. */
+void handshakes_set_busy(struct handshakes *h, bool is_busy);
 /* The next connection whose handshake is over; false: there is none. */
 bool handshakes_take(struct handshakes *h, struct stream *s);
 void handshakes_close(struct handshakes *h);

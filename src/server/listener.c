@@ -18,6 +18,7 @@
 #include "server/listen.h"
 #include "server/server.h"
 
+#define BUSY_PERCENT 15 /* of a processor: more than admitting a crowd takes the data loop */
 #define ACCEPTS_PER_TURN 128 /* of one socket, so that those who are in have their turn */
 
 struct listener {
@@ -158,6 +159,7 @@ static void admit_secured(struct listener *l)
         else
             stream_close(&stream); /* it has gone meanwhile */
     }
+    handshakes_set_busy(l->handshakes, s->io_load.percent >= BUSY_PERCENT);
     handshakes_set_room(l->handshakes, max - MIN(max, s->conn_count));
 }
 

@@ -84,6 +84,7 @@ struct server {
     struct io_threads *io;
     struct io_load {             /* of the data loop */
         uint64_t cpu_us, looked_us; /* as of the last look */
+        uint64_t percent; /* of a processor, since the look before */
         bool is_high;            /* connections that have something to do move to I/O threads */
     } io_load;
     struct certificates *certificates; /* NULL: nothing here speaks TLS */
