@@ -2,6 +2,7 @@
 
 #include "server/outlet.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "server/conn.h"
 #include "server/server.h"
@@ -12,8 +13,8 @@ void outlet_note(struct conn *c, size_t sent)
 {
     struct server *s = c->server;
     const size_t size = c->state == CONN_CLOSED ? 0 : c->out.capacity;
-    if (sent > 0 || c->out.size == 0)
-        c->sent_us = s->now_us;
+    if (sent > 0 || c->out.size == 0) /* making a large reply may have taken this turn seconds */
+        c->sent_us = c->out.size > CONN_READ_SIZE ? clock_boot_us() : s->now_us;
     s->unsent_bytes += size;
     s->unsent_bytes -= c->unsent_bytes;
     c->unsent_bytes = size;
