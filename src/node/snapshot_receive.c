@@ -21,6 +21,7 @@
 #include "base/panic.h"
 #include "kv/state_store.h"
 
+#define LOOK_TIMES 32 /* rows are verified so much faster than the files came, at most */
 #define SYNC_BYTES ((uint64_t)8 << 20) /* written, then synced: not all at the end */
 
 void snapshot_place(const struct consensus *c, struct snapshot_place *place)
@@ -360,14 +361,15 @@ static void job_results(struct consensus *c)
     }
 }
 
-/* It is looked at as fast as it came, if that is more than snapshot-rate: its leader is in a hurry,
- * since it keeps the log for us meanwhile. */
+/* Nobody is served here meanwhile, and the leader keeps the log for us: the pauses are only for
+ * others on this machine. */
 static uint64_t look_rate(const struct consensus *c)
 {
     const struct snapshot_receive *r = &c->receive;
     const uint64_t set = atomic_load_explicit(&c->snapshot_rate, memory_order_relaxed);
     const uint64_t took_ms = (c->now_us - r->begun_us) / 1000;
-    return MAX(set, r->files.bytes / MAX(took_ms, 1) * 1000);
+    const uint64_t came = MAX(set, r->files.bytes / MAX(took_ms, 1) * 1000);
+    return MIN(came, UINT64_MAX / LOOK_TIMES) * LOOK_TIMES;
 }
 
 static void stream(struct consensus *c)
