@@ -268,7 +268,7 @@ void elements_scan(struct exec *x, enum type type, uint8_t space, note_element *
     const bool is_there = o.type != TYPE_NONE;
     s.listpack = o.encoding == ENCODING_LISTPACK;
     if (!is_there || scan_parse_options(x, 3, false, &s)) {
-        if (is_there)
+        if (is_there && !long_read_takes_part(x, &o, (uint64_t)s.count))
             scan_object(&o, space, &s, note);
         scan_reply(x, &s);
     }

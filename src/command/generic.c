@@ -228,7 +228,7 @@ static void keys(struct exec *x)
     struct bytes name;
     uint64_t position;
     enum type key_type;
-    if (long_read_takes(x, keyspace_size(x->keyspace, x->db), 0))
+    if (long_read_takes_keys(x, UINT64_MAX))
         return;
     const size_t begun = reply_array_begin(x);
     size_t count = 0;
@@ -268,7 +268,7 @@ static void scan(struct exec *x)
     struct scan s;
     if (!scan_parse_cursor(x, 1, &s) || !scan_parse_options(x, 2, true, &s))
         return;
-    if (s.cursor < SCAN_CURSOR_MAX)
+    if (s.cursor < SCAN_CURSOR_MAX && !long_read_takes_keys(x, (uint64_t)s.count))
         scan_keys(x, &s);
     scan_reply(x, &s);
 }
@@ -283,7 +283,7 @@ static void clusterscan(struct exec *x)
     s.takes_slot = true;
     if (!scan_parse_options(x, 2, true, &s))
         return;
-    if (s.cursor < SCAN_CURSOR_MAX)
+    if (s.cursor < SCAN_CURSOR_MAX && !long_read_takes_keys(x, (uint64_t)s.count))
         scan_keys(x, &s);
     scan_reply(x, &s);
 }

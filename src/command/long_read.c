@@ -36,10 +36,12 @@ static struct view *view_of_keys(struct exec *x, size_t dirty_max)
 
 bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
 {
-    if (x->long_rows == 0 || rows + bytes / ROW_BYTES < x->long_rows || x->in_script ||
+    const uint64_t work = rows + bytes / ROW_BYTES;
+    if (x->long_rows == 0 || work < x->long_rows || x->in_script ||
         (x->command->flags & CMD_BLOCKING))
         return false;
-    struct view *view = view_of_keys(x, DIRTY_ROWS + rows / 2);
+    const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
+    struct view *view = view_of_keys(x, DIRTY_ROWS + (is_in_memory ? rows : work) / 2);
     if (view == NULL)
         return false;
     struct long_read *r = xcalloc(1, sizeof(*r));
@@ -75,6 +77,15 @@ bool long_read_takes_part(struct exec *x, const struct object *o, uint64_t count
         return count > CHUNK_BYTES && long_read_takes_lookups(x, count / CHUNK_BYTES, count);
     count = MIN(count, o->count);
     return count > 0 && long_read_takes(x, count, o->size_bytes / o->count * count);
+}
+
+bool long_read_takes_keys(struct exec *x, uint64_t count)
+{
+    const uint64_t keys = keyspace_size(x->keyspace, x->db);
+    if (keys == 0 || x->long_rows == 0)
+        return false;
+    const uint64_t row_bytes = MIN(keyspace_used_bytes(x->keyspace) / keys, OBJECT_PACKED_BYTES);
+    return long_read_takes(x, MIN(count, keys), MIN(count, keys) * row_bytes);
 }
 
 void long_read_run(struct long_read *r)

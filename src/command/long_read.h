@@ -25,6 +25,8 @@ bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes);
 bool long_read_takes_lookups(struct exec *x, uint64_t rows, uint64_t bytes);
 /* The same for count elements of o, or bytes of a string. */
 bool long_read_takes_part(struct exec *x, const struct object *o, uint64_t count);
+/* The same for a walk over count keys of the database. */
+bool long_read_takes_keys(struct exec *x, uint64_t count);
 /* The same before each step of a walk whose end is not known: it has come over count elements. */
 static inline bool long_read_takes_rest(struct exec *x, const struct object *o, uint64_t count)
 {

@@ -13,7 +13,8 @@ CHANGES = ["DEL key:7", "SET new 1", "HDEL hash 5", "HSET hash 6 x", "HEXPIRE ha
            "SREM set m1", "SADD other m2 x", "ZREMRANGEBYRANK zset 10 1500", "ZADD zset 20 x", "XDEL stream 9", "SETBIT string 9 1"]
 READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 19999", "SMEMBERS set", "SUNION set other none",
          "SDIFF set other", "SINTERCARD 2 set set", "ZREVRANGEBYSCORE zset +inf 1 WITHSCORES", "ZINTER 2 zset set WITHSCORES",
-         "XRANGE stream - +", "XINFO STREAM stream FULL COUNT 0", "DUMP zset", "DUMP stream", "GET string", "BITCOUNT string"]
+         "XRANGE stream - +", "XINFO STREAM stream FULL COUNT 0", "DUMP zset", "DUMP stream", "GET string", "BITCOUNT string",
+         "SCAN 0 COUNT 30000 TYPE string", "CLUSTERSCAN 0 COUNT 30000", "ZSCAN zset 0 COUNT 30000"]
 
 
 def worker_ns(node: Node) -> int:
