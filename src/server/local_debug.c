@@ -59,7 +59,7 @@ static void debug_reload(struct server *s, struct exec *x)
     if (libraries > 0)
         reply_error(x, "ERR Error trying to load the RDB dump, check server logs.");
     else
-        pending_new(s, x, PENDING_FLUSH, finish_reload);
+        pending_new(s, x, PENDING_FLUSH, finish_reload)->wanted = s->status.flushes + 2;
 }
 
 /* A replicated switch: "no" for this argument. */

@@ -324,7 +324,7 @@ static void turn_one(struct pending *p)
     }
     switch (p->kind) {
     case PENDING_FLUSH:
-        if (s->shard == NULL || shard_flush(s->shard))
+        if (s->shard == NULL || s->status.flushes >= p->wanted || shard_flush(s->shard))
             finish(p);
         else if (s->status.flush_failed)
             refuse_flush(p);

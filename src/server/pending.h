@@ -16,7 +16,7 @@
 enum pending_kind {
     PENDING_ADMIN,    /* the text of an admin operation is the reply */
     PENDING_STATUS,   /* INFO, RAFT STATUS: the status first, then finish() */
-    PENDING_FLUSH,    /* DEBUG RELOAD: all rows ingested */
+    PENDING_FLUSH,    /* DEBUG RELOAD: all rows ingested, or under writes wanted flushes */
     PENDING_SAVE,     /* SAVE, BGSAVE: the RDB file is written */
     PENDING_WAIT,     /* WAIT: enough members, or the time is over */
     PENDING_CLIENT,   /* another node's client: its answer, or the time is over */
