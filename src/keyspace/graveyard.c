@@ -74,6 +74,11 @@ void grave_count_all(struct keyspace *k)
     k->now_counters.graves = list_all(k);
 }
 
+bool graveyard_walks_database(const struct keyspace *k)
+{
+    return k->purge_key.size == DATABASE_GRAVE_SIZE;
+}
+
 uint64_t graveyard_count(struct keyspace *k)
 {
     return k->now_counters.graves;

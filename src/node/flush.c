@@ -1,5 +1,4 @@
-/* flush.c -- the row cache's changes on their way to the store (ARCHITECTURE §6.1), and the slices
- * of graveyard work.
+/* flush.c -- the row cache's changes on their way to the store (ARCHITECTURE §6.1).
  *
  *   data loop:   cache_cut at index N --> job          done: cache_clean, MAIL_DURABLE N
  *   worker:                               kv_ingest of the cut's rows, atomic
@@ -14,7 +13,6 @@
 
 #include "base/log.h"
 #include "base/panic.h"
-#include "keyspace/graveyard.h"
 #include "kv/disk.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
@@ -23,8 +21,7 @@
 #define RETRY_US ((uint64_t)1000000) /* after a full disk; */
 #define RETRY_SHARE 10        /* and so many times as long as it took to find out */
 #define PRESSED_US 10000      /* a look at the cache while apply waits for it */
-#define PURGE_ROWS 512        /* of the graveyard in one turn: half a millisecond */
-#define PURGE_PAUSE_US 1000   /* before the next, so that others have most of the time */
+#define SLICE_PAUSE_US 1000   /* between slices of the cache's own work */
 #define RANGES_US 1000000     /* dropped ranges, and the memory of their rows, wait no longer */
 #define KEPT_SHARE 4          /* this part of disk-reserve stays free of flushes */
 #define WARM_AFTER_US 5000000 /* who has just started has other things to do */
@@ -39,21 +36,21 @@ static bool next_row(void *context, struct kv_row *row)
     return cache_cut_next(context, row);
 }
 
-/* UINT64_MAX where it is not watched, or cannot be told: the flush itself will tell. */
-static uint64_t free_space(const struct shard_options *o)
+/* UINT64_MAX where it is not watched; unknown where it cannot be told. */
+static uint64_t free_space(const struct shard_options *o, uint64_t unknown)
 {
     uint64_t free_bytes;
     struct error e;
-    if (o->disk_reserve == 0 || disk_space(o->disk, o->dir, &free_bytes, &e) != STATUS_OK)
+    if (o->disk_reserve == 0)
         return UINT64_MAX;
-    return free_bytes;
+    return disk_space(o->disk, o->dir, &free_bytes, &e) == STATUS_OK ? free_bytes : unknown;
 }
 
 /* A flush that fills the disk would take the log with it. */
 static bool has_room(struct flush *f)
 {
     const struct shard_options *o = &f->shard->o;
-    const uint64_t free_bytes = free_space(o);
+    const uint64_t free_bytes = free_space(o, UINT64_MAX); /* the flush itself will tell */
     const size_t bytes = cache_cut_bytes(f->cut);
     if (free_bytes >= bytes + o->disk_reserve / KEPT_SHARE)
         return true;
@@ -90,7 +87,7 @@ static void work(struct job *job)
     if (f->status == STATUS_OK)
         give_back(f->kv, &ingest);
     f->state_bytes = disk_bytes(f->kv);
-    f->free_bytes = free_space(&f->shard->o);
+    f->free_bytes = free_space(&f->shard->o, 0); /* a compaction can wait */
 }
 
 /* --- in the data loop ------------------------------------------------------------------------- */
@@ -223,15 +220,6 @@ void shard_want_flush(struct shard *s)
     s->flush_wanted = true;
 }
 
-void graveyard_turn(struct shard *s)
-{
-    if (!s->purging || s->now_us < s->purge_us || cache_is_pressed(s->cache))
-        return;
-    s->purging = graveyard_purge(s->keyspace, PURGE_ROWS) > 0;
-    if (s->purging)
-        s->purge_us = s->o.clock.boot_us(s->o.clock.context) + PURGE_PAUSE_US;
-}
-
 uint64_t flush_due_us(const struct shard *s)
 {
     uint64_t due_us = NEVER; /* while one runs: its end wakes the loop */
@@ -242,9 +230,7 @@ uint64_t flush_due_us(const struct shard *s)
     if (s->durable_due || cache_is_pressed(s->cache))
         due_us = s->now_us + PRESSED_US;
     if (cache_has_slices(s->cache))
-        due_us = MIN(due_us, s->now_us + PURGE_PAUSE_US);
-    if (s->purging)
-        due_us = MIN(due_us, MAX(s->purge_us, s->now_us + PURGE_PAUSE_US));
+        due_us = MIN(due_us, s->now_us + SLICE_PAUSE_US);
     return due_us;
 }
 

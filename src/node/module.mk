@@ -8,7 +8,7 @@ libnode_a_SOURCES += %D%/consensus.h %D%/consensus_internal.h %D%/consensus_part
 	%D%/backup.h %D%/backup.c %D%/archive.h %D%/archive.c %D%/rdb_save.h %D%/rdb_save.c
 libnode_a_SOURCES += %D%/leader_clock.h %D%/leader_clock.c
 libnode_a_SOURCES += %D%/phases.h %D%/shard.h %D%/shard_internal.h %D%/shard.c %D%/batch.h %D%/batch.c \
-	%D%/propose.c %D%/apply_loop.c %D%/relay.h %D%/relay.c %D%/reads.c %D%/cold.c %D%/long_reads.c %D%/fetch.c %D%/expiry.c %D%/eviction.c %D%/flush.c %D%/shrink.c %D%/install.c %D%/blocked.c
+	%D%/propose.c %D%/apply_loop.c %D%/relay.h %D%/relay.c %D%/reads.c %D%/cold.c %D%/long_reads.c %D%/fetch.c %D%/expiry.c %D%/eviction.c %D%/flush.c %D%/purge.c %D%/shrink.c %D%/install.c %D%/blocked.c
 
 NODE_TESTS = tests/unit/test_shard tests/unit/test_shard_random tests/unit/test_blocked tests/unit/test_relay tests/unit/test_room \
 	tests/unit/test_lives tests/unit/test_install

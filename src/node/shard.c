@@ -315,7 +315,7 @@ static uint64_t due_us(const struct shard *s)
     uint64_t due = MIN(propose_due_us(s), reads_due_us(s));
     due = MIN(due, MIN(expiry_due_us(s), flush_due_us(s)));
     due = MIN(due, MIN(blocked_due_us(s), s->eviction_at_us));
-    due = MIN(due, shrink_due_us(s));
+    due = MIN(due, MIN(purge_due_us(s), shrink_due_us(s)));
     if (!s->contacted && s->leader != 0)
         due = MIN(due, s->contact_retry_us);
     if (s->stop_due || s->install.step == INSTALL_TELL || s->told_index != s->applied_index ||
@@ -354,7 +354,7 @@ uint64_t shard_turn(struct shard *s)
     if (s->ready)
         apply_mark_close(s);
     reads_close(s); /* what came in while replies were made */
-    graveyard_turn(s);
+    purge_turn(s);
     tell_applied(s);
     tell_listens(s);
     tell_stop(s);

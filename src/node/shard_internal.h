@@ -40,9 +40,16 @@ struct flush {
     struct kv *kv;
     struct cache_cut *cut; /* NULL: none runs */
     uint64_t index, term, started_us, state_bytes; /* the last: of the files behind it */
-    uint64_t free_bytes; /* of the disk after it; UINT64_MAX: not known */
+    uint64_t free_bytes; /* of the disk after it; UINT64_MAX: not watched */
     enum status status;
     struct error error;
+};
+
+/* The pace of the graveyard (purge.c). */
+struct purge {
+    uint64_t next_us;
+    uint64_t served; /* entries and reads, up to the last slice */
+    uint32_t rows;   /* that fit into a slice */
 };
 
 /* Compactions after deletions (shrink.c). */
@@ -136,11 +143,12 @@ struct shard {
 
     /* flush.c */
     struct flush flush;
-    uint64_t flushed_us, flush_retry_us, warm_us, purge_us, log_bytes;
+    uint64_t flushed_us, flush_retry_us, warm_us, log_bytes;
     uint64_t durable_index, durable_term, flush_to; /* the last: as MAIL_FLUSH asked */
     bool flush_wanted, durable_due, purging;
     uint64_t flushes, last_flush_ms, installs, state_bytes; /* the last: on the disk */
 
+    struct purge purge;
     struct shrink shrink;
     struct install install;
     struct relay relay;
@@ -279,9 +287,13 @@ void install_turn(struct shard *s);
 
 void flush_open(struct shard *s);
 void flush_turn(struct shard *s);
-void graveyard_turn(struct shard *s);
 uint64_t flush_due_us(const struct shard *s);
 void flush_abandon(struct shard *s);
+
+/* --- purge.c ---------------------------------------------------------------------------------- */
+
+void purge_turn(struct shard *s);
+uint64_t purge_due_us(const struct shard *s);
 
 /* --- shrink.c --------------------------------------------------------------------------------- */
 
