@@ -1,5 +1,6 @@
 """long_read_tests.py -- reads of very many rows, which run beside the data loop (src/command/long_read.h)."""
 import glob
+import socket
 import time
 
 from avow import Client, Cluster, Node
@@ -82,4 +83,18 @@ def long_reads_outlive_their_keys_and_their_clients() -> None:
         cluster.check_logs()
 
 
-TESTS = [a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients]
+def a_reply_that_took_long_to_make_can_be_read() -> None:
+    """Above 256 MiB of unsent replies a client has 5 s to take some."""
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node, size, count = cluster.nodes[0], 60000, 5000
+        node.call("CONFIG", "SET", "apply-bytes-max", "1gb")
+        node.call("SET", "key", "x" * size)
+        with socket.create_connection(node.address, 120) as connection:
+            connection.sendall(b"MULTI\r\nDEBUG SLEEP 5.5\r\nMGET" + b" key" * count + b"\r\nEXEC\r\nQUIT\r\n")
+            time.sleep(7)
+            assert sum(map(len, iter(lambda: connection.recv(1 << 20), b""))) > size * count
+
+
+TESTS = [a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients,
+         a_reply_that_took_long_to_make_can_be_read]
