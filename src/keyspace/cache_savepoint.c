@@ -8,7 +8,7 @@
 
 #include "base/encode.h"
 
-#define SAVEPOINT_ROW ((size_t)128) /* what a row takes beside its keys and values, about */
+#define SAVEPOINT_ROW ((size_t)128)       /* what a row takes beside its keys and values, about */
 #define UNDO_KEPT_BYTES ((size_t)1 << 20) /* memory that savepoints leave to the next */
 
 enum { UNDO_ABSENT, UNDO_VALUE, UNDO_RANGE };
@@ -86,8 +86,7 @@ void cache_savepoint_begin(struct cache *c)
     }
     c->savepoint_epoch = ++c->epoch;
     c->savepoints[c->savepoint_count++] =
-        (struct savepoint){c->savepoint_epoch, c->undo.size, c->savepoint_bytes,
-                           c->savepoint_made};
+        (struct savepoint){c->savepoint_epoch, c->undo.size, c->savepoint_bytes, c->savepoint_made};
 }
 
 size_t cache_savepoint_bytes(const struct cache *c)

@@ -106,6 +106,8 @@ void long_reads_forgotten(struct shard *s, const struct record *record)
 
 void long_reads_free_all(struct shard *s)
 {
-    while (!queue_is_empty(&s->long_reads))
-        job_free(container_of(queue_first(&s->long_reads), struct long_job, node));
+    for (struct queue_node *n = queue_first(&s->long_reads), *next; n != NULL; n = next) {
+        next = queue_next(&s->long_reads, n);
+        job_free(container_of(n, struct long_job, node));
+    }
 }
