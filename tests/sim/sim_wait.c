@@ -151,13 +151,16 @@ static bool is_there(struct keyspace *k, struct bytes name)
 }
 
 /* Else its node may be dead, and nothing is to be given to it. */
-static bool is_present(struct keyspace *k, struct bytes row)
+static bool is_present(struct shard *shard, struct bytes row)
 {
+    struct keyspace *k = shard_keyspace(shard);
+    if (machine_level(shard_machine(shard)) < FEATURE_LEVEL_PRESENCE)
+        return true;
     uint8_t name[15] = "origin:";
     struct bytes origin;
     put_be64(name + 7, get_le64(row.data));
     if (!keyspace_system_get(k, bytes_of(name, sizeof(name)), &origin) || origin.size < 28)
-        return origin.size == 20; /* below feature level 4 all are */
+        return false; /* it has made no entry since the level rose */
     return get_le64(origin.data) == get_le64(bytes_data(row) + 8) &&
            get_le64(bytes_data(origin) + 20) == keyspace_applied(k).term;
 }
@@ -181,7 +184,7 @@ static uint32_t count_waiters(struct sim *s, struct sim_node *n)
         }
         count++;
         const uint32_t keys = bytes_equal(r.args[0], BYTES("BLPOP")) ? 2 : 1;
-        for (uint32_t i = 1; i <= keys && r.db == 0 && is_present(k, value); i++)
+        for (uint32_t i = 1; i <= keys && r.db == 0 && is_present(n->shard, value); i++)
             if (is_there(k, r.args[i]))
                 sim_fail(s, "node %u: somebody waits for %.*s, which has elements",
                          n->position + 1, (int)r.args[i].size, (const char *)r.args[i].data);
