@@ -24,7 +24,8 @@ void buf_init(struct buf *b)
 
 void buf_clear(struct buf *b)
 {
-    free(b->memory);
+    if (b->memory != NULL) /* jemalloc's free(NULL) takes its slow path */
+        free(b->memory);
     buf_init(b);
 }
 

@@ -131,16 +131,26 @@ static void need_table(void)
     pthread_once(&built, build);
 }
 
+static bool is_called(const struct command *c, struct bytes name)
+{
+    size_t i = 0;
+    while (i < name.size && c->name[i] != '\0' && lower(bytes_data(name)[i]) == (uint8_t)c->name[i])
+        i++;
+    return i == name.size && c->name[i] == '\0';
+}
+
 static const struct command *find_top(struct bytes name)
 {
+    static _Thread_local const struct command *last; /* a batch is mostly of one command */
+    if (last != NULL && is_called(last, name))
+        return last;
     need_table();
     if (name.size == 0 || name.size >= COMMAND_NAME_MAX)
         return NULL;
     size_t slot = hash_name(name) % SLOTS;
-    while (table.slots[slot] != NULL &&
-           !bytes_equal_nocase_string(name, table.slots[slot]->name))
+    while (table.slots[slot] != NULL && !is_called(table.slots[slot], name))
         slot = (slot + 1) % SLOTS;
-    return table.slots[slot];
+    return last = table.slots[slot];
 }
 
 static const struct command *find_sub(const struct command *container, struct bytes name)

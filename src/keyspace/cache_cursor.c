@@ -557,8 +557,32 @@ static bool advance(struct cache_cursor *cursor, const struct stretch *s, bool *
     return true;
 }
 
+/* A walk has left the level for good, as long as nothing is added to it. */
+static bool has_passed_level(const struct cache_cursor *cursor, int i)
+{
+    const struct level *l = level_at(cursor->cache, i);
+    const struct cache_walk *w = &cursor->levels[i];
+    return l == NULL || l->groups.count == 0 ||
+           (w->is_set && w->group == NULL && w->additions == l->additions);
+}
+
+/* The usual step in a small object that was not changed lately: there is nothing to merge. */
+static bool is_next_in_image(const struct cache_cursor *cursor)
+{
+    return cursor->has_image && cursor->below_is_taken && cursor->direction == FORWARD &&
+           cursor->steps_max == 0 && cursor->image.at + 1 < cursor->image.count &&
+           cursor->cache->range_epoch <= cursor->cache->clean_epoch &&
+           has_passed_level(cursor, 0) && has_passed_level(cursor, 1);
+}
+
 bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct bytes *value)
 {
+    if (is_next_in_image(cursor)) {
+        cursor->image.at++;
+        *key = cursor->place = below_key(cursor);
+        *value = below_value(cursor);
+        return true;
+    }
     struct stretch s = stretch_from(cursor);
     for (bool is_there = false; !is_there; s.passed++) {
         cursor->is_paused = cursor->steps_max > 0 && cursor->steps >= cursor->steps_max;

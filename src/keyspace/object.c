@@ -54,7 +54,8 @@ static void set_name(struct object *o, uint32_t db, struct bytes name)
     o->selected = db;
     o->db = keyspace_database_number(o->keyspace, db);
     o->name = name;
-    free(o->row_key_large);
+    if (o->row_key_large != NULL)
+        free(o->row_key_large);
     o->row_key_large = NULL;
     o->row_key_size = (uint32_t)(META_KEY_NAME + name.size);
     uint8_t *to = o->row_key_small;
@@ -401,7 +402,8 @@ void object_set_use(struct object *o, enum access_kept kept, uint64_t value)
 
 void object_close(struct object *o)
 {
-    free(o->row_key_large);
+    if (o->row_key_large != NULL)
+        free(o->row_key_large);
     o->row_key_large = NULL;
     buf_clear(&o->scratch);
     buf_clear(&o->text);
