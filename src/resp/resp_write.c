@@ -32,6 +32,9 @@ static uint8_t *put_head(uint8_t *to, char kind, uint64_t number)
     *to++ = (uint8_t)kind;
     if (number < 10) {
         *to++ = (uint8_t)('0' + number);
+    } else if (number < 100) {
+        *to++ = (uint8_t)('0' + number / 10);
+        *to++ = (uint8_t)('0' + number % 10);
     } else {
         char digits[INT64_DIGITS];
         to = put_bytes(to, bytes_from_uint64(number, digits));
