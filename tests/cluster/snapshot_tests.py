@@ -9,6 +9,7 @@ import random
 import time
 
 from avow import Client, Cluster, ReplyError
+from shim import DELAY, READ, BadDisk
 
 MEGABYTES = int(os.environ.get("AVOW_SNAPSHOT_MB", "60"))
 OPTIONS = ("--flush-log-bytes", "4mb", "--log-keep", "2mb", "--flush-interval", "5")
@@ -151,26 +152,50 @@ def seconds_between(node, first, then):
 BEGINS, IS_HERE, IS_IN = "receiving a snapshot", "a snapshot is here", "a snapshot was installed"
 
 
-def a_snapshot_keeps_to_its_rate_and_does_not_delay_an_end():
+def miss_12_mb(leader, laggard, chance):
+    laggard.kill()
+    write_much(leader, 6, chance)
+    time.sleep(6) # a flush
+    write_much(leader, 6, chance)
+
+
+def a_snapshot_keeps_to_its_rate():
     chance = random.Random(3)
     with Cluster(3, namespaces=False, options=OPTIONS + ("--snapshot-rate", "1mb")) as cluster:
         cluster.form()
-        leader, laggard = cluster.leader(), cluster.followers()[0]
-        laggard.kill()
-        write_much(leader, 6, chance)
-        time.sleep(6) # a flush
-        write_much(leader, 6, chance)
+        leader, laggard, other = cluster.leader(), *cluster.followers()
+        miss_12_mb(leader, laggard, chance)
         laggard.start()
-        wait_for("no snapshot came", lambda: log_says(laggard, IS_HERE))
+        wait_for("no snapshot was installed", lambda: log_says(laggard, IS_IN))
         assert seconds_between(laggard, BEGINS, IS_HERE) > 8, "12 MB came faster than 1 MiB a second"
-        time.sleep(1)
-        assert not log_says(laggard, IS_IN), "12 MB were looked at in a second"
-        assert laggard.terminate(5) == 0 # amid looking
-        laggard.start()
+        assert seconds_between(laggard, IS_HERE, IS_IN) > 8 / 32, "12 MB were verified faster than 32 MiB a second"
+        cluster.check_equal(60)
         for node in cluster.nodes:
             assert node.call("CONFIG", "SET", "snapshot-rate", "100mb") == b"OK"
+        miss_12_mb(leader, other, chance)
+        other.start()
+        wait_for("no snapshot was installed", lambda: log_says(other, IS_IN))
+        assert seconds_between(other, BEGINS, IS_IN) < 8, "it was not faster by CONFIG SET"
+        cluster.check_equal(60)
+        cluster.check_logs()
+
+
+def verifying_a_snapshot_does_not_delay_an_end():
+    with Cluster(3, namespaces=False, options=OPTIONS) as cluster:
+        cluster.form()
+        leader, laggard = cluster.leader(), cluster.followers()[0]
+        miss_12_mb(leader, laggard, random.Random(3))
+        disk = BadDisk(laggard)
+        disk.set(DELAY, READ, "state/incoming/", 20)
+        laggard.start()
+        wait_for("no snapshot came", lambda: log_says(laggard, IS_HERE))
+        time.sleep(1)
+        assert not log_says(laggard, IS_IN), "12 MB were verified in a second, on a slow disk"
+        assert laggard.terminate(5) == 0
+        assert not log_says(laggard, IS_IN)
+        disk.heal()
+        laggard.start()
         wait_for("no snapshot was installed", lambda: log_says(laggard, IS_IN))
-        assert seconds_between(laggard, BEGINS, IS_IN) < 8, "it was not faster by CONFIG SET"
         cluster.check_equal(60)
         cluster.check_logs()
 
@@ -190,7 +215,7 @@ def a_snapshot_that_cannot_keep_up_with_the_writes_is_sent_faster():
         end = time.monotonic() + 90
         while not log_says(laggard, IS_IN):
             assert time.monotonic() < end, "no snapshot was ever in before the log pinned too much"
-            write_much(leader, 6, random.Random(4)) # 6 MB while one would need six seconds, and six to be looked at
+            write_much(leader, 6, random.Random(4)) # 6 MB while one would need six seconds
             time.sleep(0.5)
         assert log_says(leader, "a snapshot was not taken"), "it was not too slow at first"
         cluster.check_equal(60)
@@ -199,5 +224,5 @@ def a_snapshot_that_cannot_keep_up_with_the_writes_is_sent_faster():
 
 TESTS = [a_laggard_and_a_new_node_catch_up_by_snapshots, who_waits_for_a_snapshot_says_so_at_once,
          a_receiver_that_is_killed_again_and_again_catches_up,
-         a_snapshot_keeps_to_its_rate_and_does_not_delay_an_end,
+         a_snapshot_keeps_to_its_rate, verifying_a_snapshot_does_not_delay_an_end,
          a_snapshot_that_cannot_keep_up_with_the_writes_is_sent_faster]
