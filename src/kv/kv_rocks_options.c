@@ -22,6 +22,9 @@
  * the cache. */
 #define BLOOM_BITS_PER_KEY 16
 #define METADATA_PART_BYTES 4096
+/* Keys of an index between two whole ones. With RocksDB's 1 the index of data 30 times the cache
+ * is larger than the block cache, and most cold reads read a part of it too. */
+#define INDEX_RESTART_KEYS 16
 #define LOG_FILE_BYTES ((uint64_t)4 << 20) /* behind a compaction: whole dead ones just go */
 #define RECOVER_POINT_IN_TIME 2   /* rocksdb WALRecoveryMode: up to the first torn record */
 
@@ -88,6 +91,7 @@ static void set_table_options(rocksdb_options_t *o, const struct kv_options *opt
         rocksdb_block_based_options_set_index_type(
             t, rocksdb_block_based_table_index_type_two_level_index_search);
         rocksdb_block_based_options_set_metadata_block_size(t, METADATA_PART_BYTES);
+        rocksdb_block_based_options_set_index_block_restart_interval(t, INDEX_RESTART_KEYS);
     }
     rocksdb_options_set_block_based_table_factory(o, t);
     rocksdb_block_based_options_destroy(t);
