@@ -117,14 +117,14 @@ enum worker {
     WORKER_SNAPSHOT,
     WORKER_LOOK, /* short, and waits for nobody: how much room the disk has */
     WORKER_REST, /* when a node has nothing else to do */
-    WORKER_LONG, /* reads of very many rows */
-    WORKER_READ, /* several of its jobs at once, in no order: rows of the state */
+    WORKER_LONG, /* reads of very many rows; several of its jobs at once, in no order */
+    WORKER_READ, /* single rows of the state; the same */
     WORKERS
 };
 
 /* work runs in the worker's thread, then done in the loop of the half that submitted it. The job
  * stays where it is until done; a worker runs its jobs one after the other, but for
- * WORKER_READ. */
+ * WORKER_LONG and WORKER_READ. */
 struct job {
     void (*work)(struct job *job);
     void (*done)(struct job *job);

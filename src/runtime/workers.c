@@ -1,4 +1,4 @@
-/* workers.c -- a thread for each worker, each with a mailbox of jobs; a mailbox of completed jobs
+/* workers.c -- threads for each worker, each with a mailbox of jobs; a mailbox of completed jobs
  * per client. */
 
 #include "runtime/workers.h"
@@ -15,9 +15,21 @@
 #define FULL_WAIT_NS 200000
 #define PAUSE_US_MAX 20000 /* at once: so long a pause may outlast the order to stop */
 #define RUN_AT_ONCE 32
-#define READERS 16 /* threads of WORKER_READ, the last worker: what a disk is fast with */
-#define THREADS (WORKER_READ + READERS)
-_Static_assert(WORKER_READ == WORKERS - 1, "its threads are the last");
+#define LONG_READERS 4 /* so that a KEYS of a minute does not hold up the GET of a large value */
+#define READERS 16     /* what a disk is fast with */
+#define THREADS (WORKERS - 2 + LONG_READERS + READERS)
+
+static const struct {
+    const char *name;
+    int threads;
+} kinds[WORKERS] = {
+    [WORKER_FLUSH] = {"flush", 1},
+    [WORKER_SNAPSHOT] = {"snapshot", 1},
+    [WORKER_LOOK] = {"look", 1},
+    [WORKER_REST] = {"rest", 1},
+    [WORKER_LONG] = {"long", LONG_READERS},
+    [WORKER_READ] = {"read", READERS},
+};
 
 struct order {
     struct job *job; /* NULL = end */
@@ -34,6 +46,7 @@ struct worker_thread {
 
 struct workers {
     struct worker_thread threads[THREADS];
+    struct worker_thread *first[WORKERS]; /* of each worker's threads */
     atomic_bool stopped;
 };
 
@@ -70,15 +83,18 @@ static void *run(void *context)
 
 struct workers *workers_start(void (*after_job)(enum worker worker))
 {
-    static const char *const names[WORKERS] = {"flush", "snapshot", "look", "rest", "long", "read"};
     struct workers *w = xcalloc(1, sizeof(*w));
-    for (int i = 0; i < THREADS; i++) {
-        struct worker_thread *t = &w->threads[i];
-        t->worker = (enum worker)MIN(i, WORKER_READ);
-        t->after_job = after_job;
-        t->orders = mailbox_new(sizeof(struct order), JOBS_MAX + 1);
-        thread_start(&t->id, names[t->worker], run, t);
+    struct worker_thread *t = w->threads;
+    for (enum worker worker = 0; worker < WORKERS; worker++) {
+        w->first[worker] = t;
+        for (int i = 0; i < kinds[worker].threads; i++, t++) {
+            t->worker = worker;
+            t->after_job = after_job;
+            t->orders = mailbox_new(sizeof(struct order), JOBS_MAX + 1);
+            thread_start(&t->id, kinds[worker].name, run, t);
+        }
     }
+    CHECK(t == w->threads + THREADS);
     return w;
 }
 
@@ -127,12 +143,10 @@ void workers_client_free(struct workers_client *c)
 /* Of the threads that a worker has, the one with the least to do. */
 static struct worker_thread *thread_of(struct workers *w, enum worker worker)
 {
-    struct worker_thread *best = &w->threads[worker];
-    if (worker != WORKER_READ)
-        return best;
-    for (struct worker_thread *t = best; t < w->threads + THREADS && best->jobs > 0; t++)
-        if (t->jobs < best->jobs)
-            best = t;
+    struct worker_thread *const first = w->first[worker], *best = first;
+    for (int i = 1; i < kinds[worker].threads && best->jobs > 0; i++)
+        if (first[i].jobs < best->jobs)
+            best = &first[i];
     return best;
 }
 

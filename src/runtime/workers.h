@@ -1,9 +1,9 @@
 /* workers.h -- the threads for slow work: flush (sorts and ingests rows), snapshot (checkpoints,
  * old log entries), look (free space), rest (what waits until a node has nothing else to do). Each
- * runs its jobs one after the other, but for read (rows of the state), which has several threads.
- * done() runs in the loop that submitted.
+ * runs its jobs one after the other, but for long (long reads) and read (rows of the state), which
+ * have several threads. done() runs in the loop that submitted.
  *
- *   one struct workers, a thread each; one struct workers_client for each loop:
+ *   one struct workers, their threads; one struct workers_client for each loop:
  *
  *   loop: port.submit(job) -> thread: job->work() -> client's mailbox, eventfd
  *   loop: workers_client_run() when workers_client_fd() is readable, or each turn -> job->done() */

@@ -19,12 +19,13 @@ READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 
 
 
 def worker_ns(node: Node) -> int:
-    """How long the thread of long reads has run."""
+    """How long the threads of long reads have run."""
+    total = 0
     for task in glob.glob("/proc/%d/task/*" % node.process.pid):
         with open(task + "/comm") as name, open(task + "/schedstat") as times:
             if name.read() == "long\n":
-                return int(times.read().split()[0])
-    raise AssertionError("no such thread")
+                total += int(times.read().split()[0])
+    return total
 
 
 def filled(cluster: Cluster) -> Node:

@@ -131,6 +131,27 @@ static void stopping_ends_the_pauses_of_a_long_job(void **state)
     workers_free(w);
 }
 
+static void a_read_does_not_wait_for_another_that_takes_long(void **state)
+{
+    (void)state;
+    for (enum worker worker = WORKER_LONG; worker <= WORKER_READ; worker++) {
+        struct workers *w = workers_start(count_ended);
+        struct workers_client *client = workers_client_new(w);
+        struct patient p = {.job = {wait_for_ever, done}, .port = workers_client_port(client)};
+        int next_work = 0, next_done = 0;
+        p.port.submit(p.port.context, worker, &p.job);
+        for (int i = 0; i < JOBS; i++) {
+            struct counted read = {.job = {work, done}, .number = i, .next_work = &next_work,
+                                   .next_done = &next_done};
+            p.port.submit(p.port.context, worker, &read.job);
+            run_until_done(client, &next_done, i + 1);
+        }
+        workers_stop(w);
+        workers_client_free(client);
+        workers_free(w);
+    }
+}
+
 static void the_end_of_each_job_is_told(void **state)
 {
     (void)state;
@@ -158,6 +179,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_worker_runs_its_jobs_in_order_and_wakes_the_client),
         cmocka_unit_test(stopping_runs_what_is_queued_and_lets_it_be_completed),
+        cmocka_unit_test(a_read_does_not_wait_for_another_that_takes_long),
         cmocka_unit_test(the_end_of_each_job_is_told),
         cmocka_unit_test(stopping_ends_the_pauses_of_a_long_job),
     };
