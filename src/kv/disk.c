@@ -43,6 +43,18 @@ enum status disk_size(struct disk *d, const char *path, uint64_t *size, struct e
     return d->ops->size(d, path, size, e);
 }
 
+enum status disk_exists(struct disk *d, const char *dir, const char *name, bool *exists,
+                        struct error *e)
+{
+    char path[DISK_PATH_MAX];
+    uint64_t size;
+    enum status status = disk_join(path, dir, name, e);
+    if (status == STATUS_OK)
+        status = disk_size(d, path, &size, e);
+    *exists = status == STATUS_OK;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 enum status disk_read(struct disk *d, const char *path, struct disk_span span, struct buf *to,
                       struct error *e)
 {

@@ -42,6 +42,9 @@ enum status disk_rename(struct disk *d, const char *from, const char *to,
 
 /* Bytes of a file. NOT_FOUND. */
 enum status disk_size(struct disk *d, const char *path, uint64_t *size, struct error *e) MUST_CHECK;
+/* Whether dir has something of this name. A look that fails is an error, not a no. */
+enum status disk_exists(struct disk *d, const char *dir, const char *name, bool *exists,
+                        struct error *e) MUST_CHECK;
 
 struct disk_span {
     uint64_t offset;

@@ -66,9 +66,9 @@ static void remember_damage(struct kv_rocks *k, const struct error *cause)
 
 static enum status look_for_damage(const struct kv_rocks *k, struct error *e)
 {
-    char path[DISK_PATH_MAX];
-    const enum status status = disk_join(path, k->path, KV_DAMAGE_FILE, e);
-    if (status != STATUS_OK || k->wal || access(path, F_OK) != 0)
+    bool is_damaged;
+    const enum status status = disk_exists(k->disk, k->path, KV_DAMAGE_FILE, &is_damaged, e);
+    if (status != STATUS_OK || k->wal || !is_damaged)
         return status;
     return fail(e, STATUS_CORRUPT, "%.200s: was found damaged while it was in use (see its file "
                 KV_DAMAGE_FILE ")", k->path);
@@ -122,9 +122,9 @@ static bool ends_with(const char *name, const char *end)
 static enum status look_for_database(struct disk *d, const struct kv_options *options,
                                      struct error *e)
 {
-    char current[DISK_PATH_MAX];
-    enum status status = disk_join(current, options->path, "CURRENT", e);
-    if (status != STATUS_OK || access(current, F_OK) == 0)
+    bool has_current;
+    enum status status = disk_exists(d, options->path, "CURRENT", &has_current, e);
+    if (status != STATUS_OK || has_current)
         return status;
     if (!options->create_if_missing)
         return fail(e, STATUS_NOT_FOUND, "%.200s: there is no database", options->path);

@@ -1,4 +1,3 @@
-#define _GNU_SOURCE /* memmem */
 #include "server/node.h"
 
 #ifdef HAVE_CONFIG_H
@@ -27,6 +26,7 @@
 #include "runtime/peer.h"
 #include "runtime/stand_in.h"
 #include "runtime/workers.h"
+#include "server/cluster_secret.h"
 #include "server/config.h"
 #include "server/raft_trace_file.h"
 #include "server/server.h"
@@ -46,6 +46,9 @@ struct node {
     struct state_store *state;
     uint64_t boot;
     bool is_new;
+    struct marks {
+        bool quarantined, heal, healed, founding;
+    } marks; /* which of these files the directory had at the start, or got during it */
     struct mailbox *to_consensus, *to_shard;
     struct lease lease;
     struct log_writer *log_writer;
@@ -121,11 +124,17 @@ static enum status open_directory(struct node *n, struct error *e)
 #define HEALED_FILE "healed"
 #define FOUNDING_FILE "founding"
 
-static bool has_file(const struct node *n, const char *name)
+static enum status read_marks(struct node *n, struct error *e)
 {
-    char path[DISK_PATH_MAX];
-    struct error e;
-    return disk_join(path, n->config->dir, name, &e) == STATUS_OK && access(path, F_OK) == 0;
+    const struct {
+        const char *name;
+        bool *exists;
+    } files[] = {{QUARANTINE_FILE, &n->marks.quarantined}, {HEAL_FILE, &n->marks.heal},
+                 {HEALED_FILE, &n->marks.healed}, {FOUNDING_FILE, &n->marks.founding}};
+    enum status status = STATUS_OK;
+    for (size_t i = 0; status == STATUS_OK && i < ARRAY_COUNT(files); i++)
+        status = disk_exists(disk_real(), n->config->dir, files[i].name, files[i].exists, e);
+    return status;
 }
 
 static void write_file(const struct node *n, const char *name, const char *text)
@@ -151,7 +160,7 @@ static enum status wipe_if_asked(struct node *n, struct error *e)
 {
     static const char *const names[] = {"log", "state", "log.mark", "apply.mark", QUARANTINE_FILE,
                                         HEAL_FILE};
-    if (!has_file(n, HEAL_FILE))
+    if (!n->marks.heal)
         return STATUS_OK;
     log_warn("server", "wiping this node, to come back as a new one", "dir=%s", n->config->dir);
     write_file(n, HEALED_FILE, "cluster-init has no effect here any more\n");
@@ -160,15 +169,17 @@ static enum status wipe_if_asked(struct node *n, struct error *e)
         if (status != STATUS_OK)
             return status;
     }
-    return STATUS_OK;
+    return read_marks(n, e);
 }
 
 /* Who starts it where Redis ran finds no keys, and shall know why. */
 static void tell_data_of_redis(const struct node *n)
 {
     const char *const names[] = {n->config->dbfilename, "appendonlydir", "appendonly.aof"};
+    bool exists;
+    struct error e; /* only a hint is lost */
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (has_file(n, names[i]))
+        if (disk_exists(disk_real(), n->config->dir, names[i], &exists, &e) == STATUS_OK && exists)
             log_warn("server", "data of Redis is in the directory, and is not loaded",
                      "file=\"%s/%s\" load=\"avow-import FILE --to redis://HOST:%u\"",
                      n->config->dir, names[i], (unsigned)n->config->port);
@@ -181,6 +192,7 @@ static enum status identify_new(struct node *n, struct error *e)
     prng_secret(identity.cluster_id, sizeof(identity.cluster_id));
     memcpy(identity.hash_key, identity.cluster_id, sizeof(identity.hash_key));
     write_file(n, FOUNDING_FILE, "the first settings and users are not in the log yet\n");
+    n->marks.founding = true;
     const enum status status = log_store_identify(n->log, &identity, e);
     if (status != STATUS_OK)
         return status;
@@ -191,7 +203,7 @@ static enum status identify_new(struct node *n, struct error *e)
 
 static bool makes_cluster(const struct node *n)
 {
-    return n->config->cluster_init && !has_file(n, HEALED_FILE);
+    return n->config->cluster_init && !n->marks.healed;
 }
 
 /* A damaged state goes, the log stays (§6.4): replayed from its beginning, or else a snapshot of
@@ -237,99 +249,9 @@ static enum status open_stores(struct node *n, struct log_recovered *recovered, 
         status = identify_new(n, e);
         recovered->identity = n->identity;
     }
-    n->is_new = n->identity.node_id == 1 && has_file(n, FOUNDING_FILE);
+    n->is_new = n->identity.node_id == 1 && n->marks.founding;
     atomic_store(&n->is_introduced, n->identity.node_id != 0);
     return status;
-}
-
-/* --- the cluster's secret --------------------------------------------------------------------- */
-
-/* What an editor put beside the secret and is taken for a part of it, or cuts it; NULL: nothing. */
-static const char *secret_flaw(struct bytes secret)
-{
-    const uint8_t first = bytes_data(secret)[0], last = bytes_data(secret)[secret.size - 1];
-    if (memchr(secret.data, 0, secret.size) != NULL)
-        return "a NUL byte, where it ends (is it in UTF-16?)";
-    if (bytes_has_prefix(secret, BYTES("\xef\xbb\xbf")))
-        return "a byte order mark";
-    if (memchr(secret.data, '\n', secret.size) != NULL)
-        return "more than one line";
-    if (memmem(secret.data, secret.size, "\xc2\xa0", 2) != NULL)
-        return "a no-break space, which looks like a blank";
-    return first == ' ' || first == '\t' || last == '\t' ? "blanks around it" : NULL;
-}
-
-/* A cluster that has a flawed secret on all nodes goes on with it; a new one does not begin so. */
-static enum status read_secret(const struct node *n, const char *path,
-                               char secret[static PEER_SECRET_MAX], struct error *e)
-{
-    FILE *f = fopen(path, "re");
-    if (f == NULL)
-        return fail(e, STATUS_IO, "cannot open the cluster's secret %s: %s", path, strerror(errno));
-    size_t size = fread(secret, 1, PEER_SECRET_MAX, f);
-    const bool is_read = ferror(f) == 0;
-    fclose(f);
-    if (!is_read)
-        return fail(e, STATUS_IO, "cannot read the cluster's secret %s", path);
-    while (size > 0 && (secret[size - 1] == '\n' || secret[size - 1] == '\r' ||
-                        secret[size - 1] == ' '))
-        size--;
-    if (size == 0 || size >= PEER_SECRET_MAX)
-        return fail(e, STATUS_INVALID, "the cluster's secret in %s must have 1 to %d bytes", path,
-                    PEER_SECRET_MAX - 1);
-    const char *flaw = secret_flaw(bytes_of(secret, size));
-    if (flaw != NULL && n->is_new)
-        return fail(e, STATUS_INVALID, "the cluster's secret in %s has %s: write it as one line of "
-                    "plain text", path, flaw);
-    if (flaw != NULL)
-        log_warn("server", "the cluster's secret has something that counts as a part of it",
-                 "file=%s has=\"%s\"", path, flaw);
-    secret[size] = '\0';
-    return STATUS_OK;
-}
-
-static enum status make_secret(const struct node *n, const char *path,
-                               char secret[static PEER_SECRET_MAX], struct error *e)
-{
-    uint8_t random[32];
-    prng_secret(random, sizeof(random));
-    struct buf text = {0};
-    for (size_t i = 0; i < sizeof(random); i++)
-        buf_printf(&text, "%02x", random[i]);
-    buf_append_u8(&text, '\n');
-    const enum status status = disk_replace(disk_real(), path, buf_bytes(&text), e);
-    buf_clear(&text);
-    if (status != STATUS_OK)
-        return status;
-    if (chmod(path, 0600) != 0)
-        return fail(e, STATUS_IO, "cannot protect %s: %s", path, strerror(errno));
-    log_info("server", "made a secret for the cluster", "file=%s (other nodes need a copy)", path);
-    return read_secret(n, path, secret, e);
-}
-
-/* From the settings; else the one in the directory, which a new cluster makes. */
-static enum status find_secret(struct node *n, char secret[static PEER_SECRET_MAX], struct error *e)
-{
-    const struct config *config = n->config;
-    if (*config->cluster_secret != '\0') {
-        if (strlen(config->cluster_secret) >= PEER_SECRET_MAX)
-            return fail(e, STATUS_INVALID, "cluster-secret is longer than %d bytes",
-                        PEER_SECRET_MAX - 1);
-        strcpy(secret, config->cluster_secret);
-        return STATUS_OK;
-    }
-    if (*config->cluster_secret_file != '\0')
-        return read_secret(n, config->cluster_secret_file, secret, e);
-    char path[DISK_PATH_MAX];
-    if (disk_join(path, config->dir, "secret", e) != STATUS_OK)
-        return STATUS_INVALID;
-    if (access(path, F_OK) == 0)
-        return read_secret(n, path, secret, e);
-    if (n->is_new)
-        return make_secret(n, path, secret, e);
-    return fail(e, STATUS_INVALID, "set cluster-secret-file (or cluster-secret): it must be the "
-                                   "same on all nodes of the cluster; or --cluster-init to make a "
-                                   "new cluster");
 }
 
 /* --- shard ------------------------------------------------------------------------------------ */
@@ -460,7 +382,7 @@ static void bind_host(const struct config *config, char host[static HOST_MAX])
 static enum status open_peers(struct node *n, struct error *e)
 {
     char secret[PEER_SECRET_MAX] = "", host[HOST_MAX];
-    enum status status = find_secret(n, secret, e);
+    enum status status = cluster_secret_find(n->config, n->is_new, secret, e);
     bind_host(n->config, host);
     if (status == STATUS_OK) {
         const struct peers_options options = {
@@ -525,7 +447,7 @@ static enum status open_consensus(struct node *n, const struct log_recovered *re
         .sight = sights_port(n->sights),
         .cluster_init = makes_cluster(n),
         .auto_heal = config->auto_heal,
-        .is_quarantined = has_file(n, QUARANTINE_FILE),
+        .is_quarantined = n->marks.quarantined,
         .introduced = introduced,
         .quarantined = quarantined,
         .heal = heal,
@@ -567,6 +489,8 @@ static enum status open_loop(struct node *n, struct error *e)
 static enum status open_all(struct node *n, struct log_recovered *recovered, struct error *e)
 {
     enum status status = open_directory(n, e);
+    if (status == STATUS_OK)
+        status = read_marks(n, e);
     if (status == STATUS_OK)
         status = wipe_if_asked(n, e);
     if (status == STATUS_OK)

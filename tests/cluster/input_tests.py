@@ -1,4 +1,5 @@
 """input_tests.py -- bad input: each ends in a clear error, never in a crash or a loss."""
+import glob
 import os
 import random
 import shutil
@@ -167,6 +168,28 @@ def an_unusable_directory_is_named():
         port = str(free_ports(1)[0])
         fails_with(["--port", port, "--dir", os.path.join(path, "below"), "--cluster-init", "yes",
                     "--cluster-secret", "x"], path)
+
+
+def a_file_that_cannot_be_looked_at_is_not_taken_for_absent():
+    """A link to itself stands for a disk that fails. Were it passed over, a quarantine would end, or a sound state be dropped."""
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        assert node.terminate() == 0
+        state, = glob.glob(node.home + "/state/*/CURRENT")
+        names = [node.home + "/" + name for name in ("quarantined", "heal", "healed", "founding", "secret", "log/CURRENT")]
+        for path in (*names, state, os.path.dirname(state) + "/DAMAGED"):
+            if is_there := os.path.exists(path):
+                os.rename(path, path + ".kept")
+            os.symlink(path, path)
+            secret = ["--cluster-secret", ""] if path.endswith("secret") else []
+            fails_with(node.command("--logfile", "", *secret)[1:], path, "Too many levels of symbolic links")
+            os.unlink(path)
+            if is_there:
+                os.rename(path + ".kept", path)
+        node.start()
+        cluster.wait_writable()
+        assert node.call("GET", "formed") == b"1"
 
 
 def a_taken_port_is_named():
@@ -489,6 +512,7 @@ TESTS = [
     half_sent_requests_hold_nothing_up, clients_that_have_finished_sending_are_answered, thousands_of_idle_connections_are_served_beside,
     more_clients_than_maxclients_are_told_so, a_second_process_on_the_directory_is_refused,
     configuration_errors_name_the_directive, an_unusable_directory_is_named, a_taken_port_is_named,
+    a_file_that_cannot_be_looked_at_is_not_taken_for_absent,
     a_node_of_another_cluster_is_refused_and_both_live_on, a_wrong_secret_is_refused_and_said,
     a_directory_that_may_not_be_written_is_named, a_taken_peer_port_is_named,
     a_directory_of_another_cluster_does_no_harm, a_directory_of_another_node_does_no_harm,
