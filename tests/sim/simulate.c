@@ -13,6 +13,8 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -20,6 +22,7 @@
 #include "sim/sim.h"
 
 #define DURATION_US 6000000
+#define SEEDS_PER_PROCESS 200 /* what panicked nodes had in memory is lost: some 6 MB a seed */
 
 struct arguments {
     uint64_t from, count;
@@ -198,6 +201,39 @@ static bool run_seed(uint64_t seed, const struct arguments *a, struct total *t)
     return false;
 }
 
+static bool run_seeds(uint64_t from, uint64_t end, const struct arguments *a, struct total *t)
+{
+    bool passed = true;
+    for (uint64_t seed = from; passed && seed < end; seed++)
+        passed = run_seed(seed, a, t);
+    return passed;
+}
+
+static _Noreturn void end_process(bool passed, const struct total *t)
+{
+    fflush(stdout);
+    if (t->panics > 0 || !passed)
+        _exit(passed ? 0 : 1); /* what a panicked node had in memory is lost: no leak check */
+    exit(0);
+}
+
+/* t is in shared memory. */
+static bool run_seeds_in_child(uint64_t from, const struct arguments *a, struct total *t)
+{
+    const uint64_t end = from + SEEDS_PER_PROCESS;
+    int status = 0;
+    fflush(stdout);
+    const pid_t child = fork();
+    if (child == 0)
+        end_process(run_seeds(from, end, a, t), t);
+    if (child < 0 || waitpid(child, &status, 0) != child)
+        exit(2);
+    if (WIFSIGNALED(status))
+        printf("seed %" PRIu64 " FAILED: its process ended by signal %d\n", a->from + t->passed,
+               WTERMSIG(status));
+    return status == 0;
+}
+
 /* --- arguments -------------------------------------------------------------------------------- */
 
 static void usage(void)
@@ -258,21 +294,23 @@ int main(int argc, char **argv)
 {
     const struct arguments a = parse(argc, argv);
     signal(SIGABRT, broke_down);
-    struct total t = {0};
+    struct total *t =
+        mmap(NULL, sizeof(*t), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (t == MAP_FAILED)
+        return 2;
     const time_t begin = time(NULL);
     bool passed = true;
-    for (uint64_t seed = a.from; passed && seed < a.from + a.count; seed++)
-        passed = run_seed(seed, &a, &t);
+    uint64_t seed = a.from;
+    const uint64_t end = a.from + a.count;
+    for (; passed && end - seed > SEEDS_PER_PROCESS; seed += SEEDS_PER_PROCESS)
+        passed = run_seeds_in_child(seed, &a, t);
+    passed = passed && run_seeds(seed, end, &a, t); /* the last ones here, for a debugger */
     if (passed)
         printf("seeds %" PRIu64 " to %" PRIu64 " passed in %ld s: %" PRIu64 " events, %" PRIu64
                " replies, %" PRIu64 " uncertain, %" PRIu64 " deaths of nodes, %" PRIu64
                " logs cut, %" PRIu64 " snapshots installed, %" PRIu64
                " notes between nodes, %" PRIu64 " histories too wide to judge\n",
-               a.from, a.from + a.count - 1, (long)(time(NULL) - begin), t.events,
-               t.replies, t.uncertain, t.deaths,
-               t.cuts, t.installs, t.notes, t.gave_up);
-    fflush(stdout);
-    if (t.panics > 0 || !passed)
-        _exit(passed ? 0 : 1); /* what a panicked node had in memory is lost: no leak check */
-    return 0;
+               a.from, a.from + a.count - 1, (long)(time(NULL) - begin), t->events, t->replies,
+               t->uncertain, t->deaths, t->cuts, t->installs, t->notes, t->gave_up);
+    end_process(passed, t);
 }
