@@ -252,6 +252,26 @@ static void a_removed_node_learns_it_and_goes_quiet(void **state)
     net_free(n);
 }
 
+/* As from a member that has not heard of the node's joining yet. */
+static void a_configuration_from_before_a_node_s_time_does_not_remove_it(void **state)
+{
+    (void)state;
+    struct net *n = net_new(39);
+    net_form(n, 2);
+    struct consensus *first = net_consensus(n, 0);
+    struct wire_removed news = {3, *members_log_at(&first->said, first->config_index)};
+    net_free(n);
+
+    n = net_new(39);
+    net_form(n, 3);
+    caretaker_removed(net_consensus(n, 2), &news);
+    assert_false(knows_it_is_removed(n, 2));
+    news.members.next_node++; /* its id was used up */
+    caretaker_removed(net_consensus(n, 2), &news);
+    assert_true(knows_it_is_removed(n, 2));
+    net_free(n);
+}
+
 /* It was down when it happened, and nobody has a connection to it any more. */
 static void a_removed_node_that_comes_back_later_learns_it(void **state)
 {
@@ -419,6 +439,7 @@ int main(void)
         cmocka_unit_test(the_leader_replaces_itself),
         cmocka_unit_test(what_makes_no_sense_is_refused_and_changes_nothing),
         cmocka_unit_test(a_removed_node_learns_it_and_goes_quiet),
+        cmocka_unit_test(a_configuration_from_before_a_node_s_time_does_not_remove_it),
         cmocka_unit_test(a_removed_node_that_comes_back_later_learns_it),
         cmocka_unit_test(a_spare_takes_a_dead_voters_seat_and_leaves_it_the_spares),
         cmocka_unit_test(without_the_setting_a_dead_voter_keeps_its_seat),
