@@ -33,8 +33,8 @@
 #include "server/token.h"
 #include "server/sights.h"
 
-/* Blocks of the state's files: filters, indexes (3 MiB for a million keys), what walks read. What
- * is read by key stays as rows, which take less. */
+/* Blocks of the state's files: filters, indexes, what walks read. What is read by key stays as
+ * rows, which take less. */
 #define BLOCK_CACHE_SHARE 8 /* of cache-size, beside it */
 #define BLOCK_CACHE_MIN ((size_t)4 << 20)
 
