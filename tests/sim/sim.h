@@ -69,6 +69,7 @@ struct sim_node {
     uint64_t hash_key[2];       /* the cluster's id */
     bool up, paused;
     uint32_t level_max, seen_level; /* of its build; committed, as it knew last */
+    uint32_t durable_level;         /* the same, of an entry that its own disk had */
     bool founder;               /* an empty disk becomes a cluster of one */
     bool dying;                 /* its disk was given a fault: it may panic over it */
     uint64_t life;              /* counts starts: what belongs to a former life is void */

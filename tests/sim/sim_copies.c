@@ -61,7 +61,7 @@ static void put_back(struct sim *s, struct sim_node *n)
     kv_mem_disk_free(n->disk);
     n->disk = c->disk;
     n->boot = c->boot;
-    n->seen_level = 0;
+    n->seen_level = n->durable_level = 0;
     c->disk = NULL;
     sim_at(s, &n->restart, 1000 + sim_random(s, STEP_US));
 }

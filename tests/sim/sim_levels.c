@@ -78,6 +78,12 @@ void sim_levels_look(struct sim *s, struct sim_node *n)
     s->levels.highest = MAX(s->levels.highest, n->consensus->level);
     if (n->consensus->config_index <= n->seen_commit)
         n->seen_level = n->consensus->level;
+    if (n->durable_level == n->seen_level || n->consensus->raft == NULL)
+        return;
+    struct raft_status at;
+    raft_status(n->consensus->raft, &at);
+    if (n->consensus->config_index <= at.persisted_index)
+        n->durable_level = n->seen_level;
 }
 
 bool sim_levels_refused(struct sim *s, struct sim_node *n)

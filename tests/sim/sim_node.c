@@ -500,6 +500,7 @@ void sim_node_start(struct sim *s, struct sim_node *n)
     n->introduced = n->outdated = false;
     memset(n->worker_free_us, 0, sizeof(n->worker_free_us));
     n->seen_applied = n->seen_commit = n->seen_clock = n->seen_term = 0;
+    n->seen_level = n->durable_level; /* others can commit an entry before this disk has it */
     n->seen_installs = n->seen_cuts = 0;
     struct error e = {0};
     volatile enum status status = STATUS_IO;
@@ -594,7 +595,7 @@ void sim_node_wipe(struct sim *s, struct sim_node *n)
     kv_mem_disk_free(n->disk);
     n->disk = kv_mem_disk_new(prng_next(&s->prng));
     n->founder = n->quarantined = n->heal_due = n->damaged = n->lost_state = false;
-    n->node_id = n->boot = n->seen_level = 0;
+    n->node_id = n->boot = n->seen_level = n->durable_level = 0;
     sim_node_start(s, n);
 }
 
