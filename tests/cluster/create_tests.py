@@ -68,15 +68,19 @@ def check_secret(installed: Installed, secret: str) -> None:
         assert os.stat(path).st_mode & 0o077 == 0, path
 
 
+def check_serves(host: str) -> None:
+    client = Client(("127.0.0.1", int(host.split(":")[1])))
+    assert client.call("SET", "by", host) == b"OK"
+    client.close()
+
+
 def one_command_makes_a_cluster(user: Optional[str]) -> None:
     hosts = ["127.0.0.1:%d" % port for port in free_ports(5)]
     with Installed(user) as installed:
         said = installed.must("create", *hosts[:3])
         assert "ready" in said, said
         for host in hosts[:3]:
-            client = Client(("127.0.0.1", int(host.split(":")[1])))
-            assert client.call("SET", "by", host) == b"OK"
-            client.close()
+            check_serves(host)
         secret = open(os.path.join(installed.nodes, "secret")).read()
         check_secret(installed, secret)
         assert "ready" in installed.must("create", *hosts[:3])  # again: nothing is left to do
@@ -87,7 +91,9 @@ def one_command_makes_a_cluster(user: Optional[str]) -> None:
         assert status == 1 and "no secret" in said, said
         installed.must("join", hosts[3], directory=other, given=secret)
         installed.must("add", hosts[3])
+        check_serves(hosts[3])
         installed.must("replace", hosts[3], hosts[4])
+        check_serves(hosts[4])
         installed.must("remove", hosts[1])
         lines = installed.must("status").splitlines()
         assert sorted(re.findall(r"127\.0\.0\.1:\d+|localhost:\d+", " ".join(lines).replace("localhost", "127.0.0.1"))) == \
