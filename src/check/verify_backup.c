@@ -22,11 +22,9 @@ void print_time_of(uint64_t ms)
 
 static bool has(const char *path, const char *name)
 {
-    char file[DISK_PATH_MAX];
-    uint64_t size;
+    bool exists;
     struct error e;
-    return disk_join(file, path, name, &e) == STATUS_OK &&
-           disk_size(disk_real(), file, &size, &e) == STATUS_OK;
+    return disk_exists(disk_real(), path, name, &exists, &e) == STATUS_OK && exists;
 }
 
 bool is_backup(const char *path)

@@ -154,16 +154,14 @@ enum status backup_path(const char *dir, uint64_t number, char path[static DISK_
 static enum status add_if_whole(struct disk *disk, const char *dir, uint64_t number,
                                 struct buf *numbers, struct error *e)
 {
-    char path[DISK_PATH_MAX], manifest[DISK_PATH_MAX];
-    uint64_t size;
+    char path[DISK_PATH_MAX];
+    bool is_whole = false;
     enum status status = backup_path(dir, number, path, e);
     if (status == STATUS_OK)
-        status = disk_join(manifest, path, "MANIFEST", e);
-    if (status == STATUS_OK)
-        status = disk_size(disk, manifest, &size, e);
-    if (status == STATUS_OK)
+        status = disk_exists(disk, path, "MANIFEST", &is_whole, e);
+    if (is_whole)
         buf_append(numbers, &number, sizeof(number));
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    return status;
 }
 
 static int by_number(const void *a, const void *b)
