@@ -110,6 +110,7 @@ struct exec {
     uint64_t made, made_max;         /* bytes of replies and copies; room.h. made_max 0: no bound */
     uint64_t long_rows;              /* from so many on a read is long (long_read.h); 0: never */
     struct long_read *long_read;     /* it was: what is left for a worker */
+    bool is_in_worker;               /* this is that run */
     struct acl *acl;                 /* all users (acl_user.h); NULL: nobody asks for rights */
 };
 

@@ -233,7 +233,7 @@ static void keys(struct exec *x)
     const size_t begun = reply_array_begin(x);
     size_t count = 0;
     keyspace_walk(x->keyspace, &cursor, x->db, 0);
-    while (key_cursor_next(&cursor, &name, &position, &key_type))
+    while (long_read_goes_on(x) && key_cursor_next(&cursor, &name, &position, &key_type))
         if (glob_match(x->args[1], name, false)) {
             reply_bulk(x, name);
             count++;
@@ -252,8 +252,8 @@ static void scan_keys(struct exec *x, struct scan *s)
     const uint64_t end = s->slot < 0 ? UINT64_MAX : first + ((uint64_t)1 << KEYSPACE_SLOT_SHIFT);
     keyspace_walk(x->keyspace, &cursor, x->db, MAX(s->cursor, first));
     key_cursor_set_steps(&cursor, scan_steps_max(s));
-    while (key_cursor_next(&cursor, &name, &position, &key_type) && position < end &&
-           scan_step(s, position))
+    while (long_read_goes_on(x) && key_cursor_next(&cursor, &name, &position, &key_type) &&
+           position < end && scan_step(s, position))
         if ((s->type.data == NULL || bytes_equal_nocase_string(s->type, type_name(key_type))) &&
             scan_matches(s, name))
             scan_found(s, name);

@@ -21,6 +21,9 @@ struct long_read {
     struct settings settings;
     struct arena arena;
     struct buf out;
+    bool (*is_wanted)(void *context);
+    void *context;
+    bool is_given_up;
 };
 
 static struct view *view_of_keys(struct exec *x, size_t dirty_max)
@@ -60,6 +63,7 @@ bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
         .arena = &r->arena,
         .reply = {.out = &r->out, .protocol = x->reply.protocol, .size_max = x->reply.size_max},
         .level = x->level,
+        .is_in_worker = true,
     };
     x->long_rows = 0;
     x->long_read = r;
@@ -88,12 +92,26 @@ bool long_read_takes_keys(struct exec *x, uint64_t count)
     return long_read_takes(x, MIN(count, keys), MIN(count, keys) * row_bytes);
 }
 
-void long_read_run(struct long_read *r)
+bool long_read_goes_on(struct exec *x)
 {
+    if (!x->is_in_worker)
+        return true;
+    struct long_read *r = container_of(x, struct long_read, exec);
+    r->is_given_up = r->is_given_up || !r->is_wanted(r->context);
+    return !r->is_given_up;
+}
+
+bool long_read_run(struct long_read *r, bool (*is_wanted)(void *context), void *context)
+{
+    r->is_wanted = is_wanted;
+    r->context = context;
+    if (!long_read_goes_on(&r->exec))
+        return false;
     r->exec.keyspace = view_enter(r->view);
     r->exec.command->run(&r->exec);
     view_leave(r->view);
     arena_reset(&r->arena);
+    return !r->is_given_up;
 }
 
 const struct command *long_read_reply(struct long_read *r, struct reply *reply)

@@ -33,8 +33,12 @@ static inline bool long_read_takes_rest(struct exec *x, const struct object *o, 
     return (count & (count - 1)) == 0 && long_read_takes_part(x, o, 2 * count);
 }
 
-/* In any thread. */
-void long_read_run(struct long_read *r);
+/* Before each key of a walk over a database, which can take minutes. false: nobody wants the reply
+ * any more, the command may end with any. */
+bool long_read_goes_on(struct exec *x);
+
+/* In any thread. false: it was given up because is_wanted said so; there is no reply. */
+bool long_read_run(struct long_read *r, bool (*is_wanted)(void *context), void *context);
 /* Adds what it has replied to a client's reply; returns the command. */
 const struct command *long_read_reply(struct long_read *r, struct reply *reply);
 void long_read_free(struct long_read *r); /* NULL: nothing */

@@ -22,17 +22,21 @@ struct long_job {
     uint64_t took_us;
 };
 
+static bool is_wanted(void *context)
+{
+    struct long_job *j = context;
+    const struct workers_port *workers = &j->shard->o.workers;
+    const bool node_stops = workers->pause != NULL && !workers->pause(workers->context, 0);
+    return !node_stops && !atomic_load(&j->is_unwanted);
+}
+
 static void work(struct job *job)
 {
     struct long_job *j = container_of(job, struct long_job, job);
     const struct shard_options *o = &j->shard->o;
-    const bool node_stops = o->workers.pause != NULL && !o->workers.pause(o->workers.context, 0);
-    if (node_stops || atomic_load(&j->is_unwanted))
-        return;
     const uint64_t began_us = o->clock.boot_us(o->clock.context);
-    long_read_run(j->read);
+    j->has_run = long_read_run(j->read, is_wanted, j);
     j->took_us = o->clock.boot_us(o->clock.context) - began_us;
-    j->has_run = true;
 }
 
 static void release_later(struct long_job *j)

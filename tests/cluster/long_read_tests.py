@@ -84,6 +84,33 @@ def long_reads_outlive_their_keys_and_their_clients() -> None:
         cluster.check_logs()
 
 
+def a_walk_that_nobody_waits_for_ends() -> None:
+    """The pattern takes millions of steps for each key: minutes in all."""
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("EVAL", "for i = 1, ARGV[1] do redis.call('SET', ARGV[2] .. i, i) end", 0, COUNT, "a" * 3000)
+        node.call("SAVE")
+
+        def walking(*words: object) -> Client:
+            client, before, end = Client(node.address), worker_ns(node), time.monotonic() + 30
+            client.send(*words, "*" + "a" * 1500 + "b")
+            while worker_ns(node) < before + 100_000_000:
+                assert time.monotonic() < end, "no worker has begun"
+                time.sleep(0.05)
+            return client
+
+        clients = [walking("KEYS"), walking("SCAN", 0, "COUNT", COUNT, "MATCH")]
+        assert node.call("CLIENT", "KILL", "TYPE", "normal") >= len(clients)
+        before, end = 0, time.monotonic() + 10
+        while before != (before := worker_ns(node)):
+            assert time.monotonic() < end, "the workers go on"
+            time.sleep(0.5)
+        clients.append(walking("KEYS"))
+        assert node.terminate() == 0, node.log_tail()
+        cluster.check_logs()
+
+
 def a_reply_that_took_long_to_make_can_be_read() -> None:
     """Above 256 MiB of unsent replies a client has 5 s to take some."""
     with Cluster(1, namespaces=False) as cluster:
@@ -98,4 +125,4 @@ def a_reply_that_took_long_to_make_can_be_read() -> None:
 
 
 TESTS = [a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients,
-         a_reply_that_took_long_to_make_can_be_read]
+         a_walk_that_nobody_waits_for_ends, a_reply_that_took_long_to_make_can_be_read]
