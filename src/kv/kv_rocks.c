@@ -27,7 +27,6 @@
 #include "kv/kv_rocks_options.h"
 
 #define INGEST_DIR "ingest"
-#define TOMBSTONES_MIN 1000 /* fewer are not worth a compaction */
 #define WAIT_FOR_ROOM_NS 100000000
 #define OPEN_BYTES ((uint64_t)1 << 20)
 
@@ -441,33 +440,16 @@ static enum status rocks_drop_range(struct kv *kv, struct kv_range range, uint64
 
 /* ---- writing a database without ---- */
 
-static void suggest_compaction(struct kv_rocks *k)
-{
-    char *text = NULL;
-    rocksdb_suggest_compact_range(k->db, NULL, 0, NULL, 0, &text);
-    rocksdb_free(text); /* a hint: what is wrong with the files is told by who needs them */
-}
-
 static bool rocks_compact_step(struct kv *kv)
 {
     struct kv_rocks *k = rocks_of(kv);
     CHECK(!k->wal);
     if (property(k, "rocksdb.num-running-compactions") > 0)
         return false;
-    suggest_compaction(k);
+    char *text = NULL;
+    rocksdb_suggest_compact_range(k->db, NULL, 0, NULL, 0, &text);
+    rocksdb_free(text); /* a hint: what is wrong with the files is told by who needs them */
     return true;
-}
-
-/* Each walk steps over tombstones until a compaction has dropped them. RocksDB begins one by files
- * and bytes; it is asked for one once there is a tombstone for every other row, so that it writes
- * no more than two rows for each that was deleted. */
-static void drop_tombstones(struct kv_rocks *k)
-{
-    const uint64_t rows = property(k, "rocksdb.estimate-num-keys");
-    if (k->deleted_rows < MAX(rows / 2, (uint64_t)TOMBSTONES_MIN))
-        return;
-    suggest_compaction(k);
-    k->deleted_rows = 0;
 }
 
 /* The path of a file to be ingested. */
@@ -520,7 +502,6 @@ static enum status write_rows(struct kv_rocks *k, const struct kv_ingest *ingest
     char *text = NULL;
     rocksdb_sstfilewriter_t *file = file_begin(k, path, &text);
     for (bool more = true; text == NULL && more; more = ingest->next(ingest->context, &row)) {
-        k->deleted_rows += row.deleted;
         if (row.deleted)
             rocksdb_sstfilewriter_delete(file, rocks_chars(row.key), row.key.size, &text);
         else
@@ -588,8 +569,6 @@ static enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, s
         files[count++] = rows;
     if (status == STATUS_OK && count > 0)
         status = take_in(k, files, count, e);
-    if (status == STATUS_OK)
-        drop_tombstones(k);
     if (status == STATUS_OK)
         atomic_fetch_add_explicit(&k->successes, 1, memory_order_relaxed);
     if (status == STATUS_OK)

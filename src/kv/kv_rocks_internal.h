@@ -26,7 +26,6 @@ struct kv_rocks {
     rocksdb_writeoptions_t *write_options;
     rocksdb_writebatch_t *batch;
     struct wal_fill fill; /* with WAL only */
-    uint64_t deleted_rows; /* without: tombstones since a compaction was asked for */
     struct rocks_starts starts;
     atomic_uint iterators;
     atomic_uint successes;                  /* batches and ingests */

@@ -33,7 +33,11 @@
 
 static bool next_row(void *context, struct kv_row *row)
 {
-    return cache_cut_next(context, row);
+    struct flush *f = context;
+    if (!cache_cut_next(f->cut, row))
+        return false;
+    f->tombstones += row->deleted;
+    return true;
 }
 
 /* UINT64_MAX where it is not watched; unknown where it cannot be told. */
@@ -59,11 +63,11 @@ static bool has_room(struct flush *f)
     return false;
 }
 
-static uint64_t disk_bytes(struct kv *kv)
+static struct kv_stats stats_of(struct kv *kv)
 {
     struct kv_stats stats;
     kv_stats(kv, &stats, NULL);
-    return stats.disk_bytes;
+    return stats;
 }
 
 /* Ranges are those of the graveyard: numbers that nobody uses any more. */
@@ -81,12 +85,14 @@ static void work(struct job *job)
     struct flush *f = container_of(job, struct flush, job);
     if (!has_room(f))
         return;
-    struct kv_ingest ingest = {.next = next_row, .context = f->cut};
+    struct kv_ingest ingest = {.next = next_row, .context = f};
     ingest.ranges = cache_cut_ranges(f->cut, &ingest.range_count);
     f->status = kv_ingest(f->kv, &ingest, &f->error);
     if (f->status == STATUS_OK)
         give_back(f->kv, &ingest);
-    f->state_bytes = disk_bytes(f->kv);
+    const struct kv_stats stats = stats_of(f->kv);
+    f->state_bytes = stats.disk_bytes;
+    f->state_rows = stats.rows_estimate;
     f->free_bytes = free_space(&f->shard->o, 0); /* a compaction can wait */
 }
 
@@ -113,7 +119,7 @@ static void done(struct job *job)
     s->durable_term = f->term;
     s->durable_due = true;
     s->state_bytes = f->state_bytes;
-    shrink_flush_ended(s, f->free_bytes);
+    shrink_flush_ended(s, f);
     s->flushes++;
     s->last_flush_ms = (now_us - f->started_us) / 1000;
 }
@@ -181,7 +187,7 @@ void flush_open(struct shard *s)
     s->durable_index = s->applied_index;
     s->durable_term = s->applied_term;
     s->durable_due = s->applied_index > 0;
-    s->state_bytes = disk_bytes(state_store_kv(s->o.store));
+    s->state_bytes = stats_of(state_store_kv(s->o.store)).disk_bytes;
     s->shrink = (struct shrink){.peak_bytes = keyspace_used_bytes(s->keyspace)};
     s->purging = true; /* what an earlier life left */
 }

@@ -31,6 +31,12 @@ tests_unit_test_cold_SOURCES = tests/unit/test_cold.c tests/unit/shard_world.h \
 tests_unit_test_cold_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_cold_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/test_shrink
+tests_unit_test_shrink_SOURCES = tests/unit/test_shrink.c tests/unit/shard_world.h \
+	tests/unit/shard_world.c tests/unit/test.h
+tests_unit_test_shrink_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_shrink_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/test_shard_scripts
 tests_unit_test_shard_scripts_SOURCES = tests/unit/test_shard_scripts.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h

@@ -41,6 +41,8 @@ struct flush {
     struct cache_cut *cut; /* NULL: none runs */
     uint64_t index, term, started_us, state_bytes; /* the last: of the files behind it */
     uint64_t free_bytes; /* of the disk after it; UINT64_MAX: not watched */
+    uint64_t tombstones; /* that it wrote */
+    uint64_t state_rows; /* after it; an estimate */
     enum status status;
     struct error error;
 };
@@ -56,6 +58,7 @@ struct purge {
 struct shrink {
     uint64_t live_bytes; /* of keys and values at the last flush; UINT64_MAX: graves were left */
     uint64_t peak_bytes; /* the most since compactions were last asked for */
+    uint64_t tombstones; /* flushed since then */
     uint64_t step_us;
     uint32_t steps_left;
 };
@@ -298,7 +301,7 @@ uint64_t purge_due_us(const struct shard *s);
 /* --- shrink.c --------------------------------------------------------------------------------- */
 
 void shrink_flush_begins(struct shard *s);
-void shrink_flush_ended(struct shard *s, uint64_t free_bytes);
+void shrink_flush_ended(struct shard *s, const struct flush *f);
 void shrink_turn(struct shard *s);
 uint64_t shrink_due_us(const struct shard *s);
 
