@@ -77,8 +77,9 @@ struct restore_options {
 };
 int check_restore(const struct restore_options *options);
 /* Whether path is a backup or a series: then verify means that. */
-bool is_backup(const char *path);
-int check_verify_backup(const char *path);
+enum backup_kind { BACKUP_NONE, BACKUP_ONE, BACKUP_SERIES };
+enum status backup_kind_of(const char *path, enum backup_kind *kind, struct error *e) MUST_CHECK;
+int check_verify_backup(const char *path, enum backup_kind kind);
 /* "2026-11-29T01:02:03.004Z". */
 void print_time_of(uint64_t ms);
 

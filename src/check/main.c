@@ -168,8 +168,13 @@ int main(int argc, char **argv)
         return usage_error("a command and a directory are expected");
     if (strcmp(argv[1], "restore") == 0)
         return run_restore(argc, argv);
-    if (argc == 3 && strcmp(argv[1], "verify") == 0 && is_backup(argv[2]))
-        return check_verify_backup(argv[2]);
+    struct error e = {0};
+    enum backup_kind backup = BACKUP_NONE;
+    if (argc == 3 && strcmp(argv[1], "verify") == 0 &&
+        backup_kind_of(argv[2], &backup, &e) != STATUS_OK)
+        return check_failed(&e);
+    if (backup != BACKUP_NONE)
+        return check_verify_backup(argv[2], backup);
     bool is_known = false;
     for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
         is_known = is_known || strcmp(argv[1], commands[i]) == 0;
@@ -183,7 +188,6 @@ int main(int argc, char **argv)
     if (is_recover && !a.new_cluster)
         return usage_error("recover makes a new cluster: say so with --new-cluster");
     struct node_dir n;
-    struct error e = {0};
     const bool changes = (is_recover || strcmp(argv[1], "skip") == 0) && a.confirmed;
     const enum status status = node_dir_open(&n, argv[2], !changes, &e);
     const int result = status == STATUS_OK ? run(&n, argv[1], &a) : check_failed(&e);

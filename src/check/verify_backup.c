@@ -20,16 +20,14 @@ void print_time_of(uint64_t ms)
     fputs(text, stdout);
 }
 
-static bool has(const char *path, const char *name)
+enum status backup_kind_of(const char *path, enum backup_kind *kind, struct error *e)
 {
-    bool exists;
-    struct error e;
-    return disk_exists(disk_real(), path, name, &exists, &e) == STATUS_OK && exists;
-}
-
-bool is_backup(const char *path)
-{
-    return has(path, "MANIFEST") || has(path, "SERIES");
+    bool is_one = false, is_series = false;
+    enum status status = disk_exists(disk_real(), path, "MANIFEST", &is_one, e);
+    if (status == STATUS_OK && !is_one)
+        status = disk_exists(disk_real(), path, "SERIES", &is_series, e);
+    *kind = is_one ? BACKUP_ONE : is_series ? BACKUP_SERIES : BACKUP_NONE;
+    return status;
 }
 
 static int verify_one(const char *path)
@@ -77,9 +75,9 @@ static int verify_series(const char *dir)
     return mistakes;
 }
 
-int check_verify_backup(const char *path)
+int check_verify_backup(const char *path, enum backup_kind kind)
 {
-    const int mistakes = has(path, "MANIFEST") ? verify_one(path) : verify_series(path);
+    const int mistakes = kind == BACKUP_ONE ? verify_one(path) : verify_series(path);
     if (mistakes == 0)
         printf("sound\n");
     else

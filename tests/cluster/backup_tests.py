@@ -113,6 +113,10 @@ def refuses_every_damage(source, directory):
             if not (name == "MANIFEST" and harm is os.unlink):
                 assert "WRONG" in check("verify", copy, want=1), (name, harm)
             shutil.rmtree(copy)
+    os.mkdir(copy)
+    os.symlink("MANIFEST", os.path.join(copy, "MANIFEST"))  # cannot be looked at, as on a disk that fails
+    assert "MANIFEST: Too many levels of symbolic links" in check("verify", copy, want=1)
+    shutil.rmtree(copy)
 
 
 def refuses_places(node, directory):
