@@ -20,6 +20,7 @@ TESTS_ENVIRONMENT = srcdir='$(abs_top_srcdir)'; export srcdir; \
 
 avow_server_SOURCES = src/main.c
 avow_server_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS)
+avow_server_LDFLAGS = $(SERVER_LDFLAGS)
 avow_server_LDADD = libadmin.a libserver.a libimport.a libpeer.a libtls.a libnode.a libmachine.a libcommand.a \
 	libkeyspace.a libraft.a libresp.a libkv.a libbase.a $(ROCKSDB_LIBS) $(EVENT_LIBS) \
 	$(LUA_LIBS) $(HIREDIS_LIBS) $(JSON_LIBS) $(OPENSSL_LIBS) $(JEMALLOC_LIBS) -lm

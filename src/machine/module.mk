@@ -73,7 +73,7 @@ check_PROGRAMS += tests/unit/test_work
 tests_unit_test_work_SOURCES = tests/unit/test_work.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c
 tests_unit_test_work_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
-tests_unit_test_work_LDFLAGS = -Wl,--wrap=cache_cursor_next -Wl,--wrap=command_execute
+tests_unit_test_work_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=cache_cursor_next -Wl,--wrap=command_execute
 tests_unit_test_work_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 EXTRA_PROGRAMS += utils/bench/apply_bench
