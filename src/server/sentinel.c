@@ -10,6 +10,8 @@
 #include "server/pending.h"
 #include "server/pubsub.h"
 
+#define ASK_AGAIN_US 100000
+
 static uint32_t quorum(const struct server *s)
 {
     return s->consensus.raft.config.incoming.count / 2 + 1;
@@ -131,8 +133,9 @@ static void tell_switch(struct server *s, void *context)
     (void)context;
     struct cluster_node nodes[RAFT_NODES_MAX];
     struct sentinel *told = &s->sentinel;
-    if (cluster_nodes(s, nodes) == 0) { /* introduced just now: its log has no members yet */
+    if (cluster_nodes(s, nodes) == 0) { /* it joins: they come with the log or the snapshot */
         told->leader = 0;
+        told->ask_again_us = s->now_us + ASK_AGAIN_US;
         return;
     }
     if (told->host[0] != '\0' &&
@@ -150,7 +153,8 @@ static void tell_switch(struct server *s, void *context)
 
 void sentinel_turn(struct server *s)
 {
-    if (s->status.leader == 0 || s->status.leader == s->sentinel.leader)
+    if (s->status.leader == 0 || s->status.leader == s->sentinel.leader ||
+        s->now_us < s->sentinel.ask_again_us)
         return;
     if (pending_call(s, tell_switch, NULL))
         s->sentinel.leader = s->status.leader;

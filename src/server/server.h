@@ -143,6 +143,7 @@ struct server {
         uint64_t leader;
         char host[256];   /* "": none was told yet */
         uint16_t port;
+        uint64_t ask_again_us; /* members were not known */
     } sentinel;
     struct key_changes key_changes;
     struct commands_info *commands;
