@@ -118,7 +118,7 @@ enum worker {
     WORKER_LOOK, /* short, and waits for nobody: how much room the disk has */
     WORKER_REST, /* when a node has nothing else to do */
     WORKER_LONG, /* reads of very many rows; several of its jobs at once, in no order */
-    WORKER_READ, /* single rows of the state; the same */
+    WORKER_READ, /* single rows of the state, and other work of milliseconds; the same */
     WORKERS
 };
 

@@ -120,7 +120,7 @@ void conns_reap(struct server *s)
         struct conn *c = container_of(node, struct conn, node);
         buf_clear(&c->in);
         intake_note(c);
-        buf_clear(&c->out);
+        outlet_release(c);
         buf_clear(&c->pushes);
         buf_clear(&c->watching);
         buf_clear(&c->settings);

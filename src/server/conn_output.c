@@ -66,7 +66,7 @@ static bool write_output(struct conn *c)
         buf_consume(&c->out, (size_t)sent);
     }
     if (c->out.size == 0 && c->out.capacity > OUT_MEMORY_KEPT)
-        buf_clear(&c->out);
+        outlet_release(c);
     outlet_note(c, sent > 0 ? (size_t)sent : 0);
     return true;
 }

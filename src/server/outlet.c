@@ -2,12 +2,46 @@
 
 #include "server/outlet.h"
 
+#include <stdlib.h>
+
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/panic.h"
 #include "server/conn.h"
+#include "server/node.h"
 #include "server/server.h"
 
 #define STALL_US 5000000 /* who takes nothing for so long while others need the memory is closed */
+/* From here on jemalloc gives the pages back within free(): 2 ms, and 45 for 200 MB. */
+#define SLOW_FREE_BYTES ((size_t)8 << 20)
+
+struct release {
+    struct job job;
+    struct buf memory;
+};
+
+static void free_memory(struct job *job)
+{
+    buf_clear(&container_of(job, struct release, job)->memory);
+}
+
+static void end_release(struct job *job)
+{
+    free(container_of(job, struct release, job));
+}
+
+void outlet_release(struct conn *c)
+{
+    if (c->out.capacity < SLOW_FREE_BYTES) {
+        buf_clear(&c->out);
+        return;
+    }
+    const struct workers_port workers = node_workers(c->server->node);
+    struct release *r = xmalloc(sizeof(*r));
+    *r = (struct release){{free_memory, end_release}, c->out};
+    buf_init(&c->out);
+    workers.submit(workers.context, WORKER_READ, &r->job);
+}
 
 void outlet_note(struct conn *c, size_t sent)
 {

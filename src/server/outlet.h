@@ -20,6 +20,8 @@ struct server;
 
 /* The connection has sent so many bytes, its buffer has changed, or it is closed. */
 void outlet_note(struct conn *c, size_t sent);
+/* Empties the connection's output, and frees its memory. */
+void outlet_release(struct conn *c);
 /* Whether it may be asked for more. */
 bool outlet_may_take(const struct conn *c);
 /* Each turn, when all was sent that could be: closes who is to go. */

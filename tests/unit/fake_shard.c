@@ -254,10 +254,18 @@ struct log_store *node_log(struct node *n)
     return NULL;
 }
 
+static void work_in_place(void *context, enum worker worker, struct job *job)
+{
+    (void)context, (void)worker;
+    fake.jobs++;
+    job->work(job);
+    job->done(job);
+}
+
 struct workers_port node_workers(struct node *n)
 {
     (void)n;
-    panic("the fake node has no workers");
+    return (struct workers_port){.submit = work_in_place};
 }
 
 void node_settings_changed(struct node *n)

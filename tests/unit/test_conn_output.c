@@ -96,6 +96,21 @@ static void a_client_that_is_gone_is_closed_at_the_end_of_the_turn(void **state)
     assert_null(conn_by_id(w->server, id));
 }
 
+static void the_memory_of_a_large_reply_is_freed_by_a_worker(void **state)
+{
+    struct world *w = *state;
+    const size_t sizes[] = {1 << 20, 16 << 20};
+    for (unsigned i = 0; i < ARRAY_COUNT(sizes); i++) {
+        buf_reserve(&w->conn->out, sizes[i]);
+        conn_push(w->conn, BYTES("+its end\r\n"));
+        turn(w);
+        assert_string_equal(sent(w->client), "+its end\r\n");
+        assert_int_equal(w->conn->out.capacity, 0);
+        assert_int_equal(w->server->unsent_bytes, 0);
+        assert_int_equal(fake.jobs, i);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -104,6 +119,7 @@ int main(void)
         TEST(a_write_is_answered_before_the_others_are),
         TEST(a_pipeline_is_answered_by_one_send),
         TEST(what_is_older_leaves_first),
+        TEST(the_memory_of_a_large_reply_is_freed_by_a_worker),
         TEST(reads_and_a_node_alone_wait_for_the_end_of_the_turn),
         TEST(a_client_that_is_gone_is_closed_at_the_end_of_the_turn),
     };
