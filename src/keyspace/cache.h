@@ -150,8 +150,8 @@ struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_
 /* A new cache with these rows; once, by any thread. Free it before the view is closed. */
 struct cache *cache_view_load(struct cache_view *v);
 void cache_view_close(struct cache_view *v);
-/* An open view has rows that begin so: cache_del_range() would drop their files under it. */
-bool cache_is_viewed(const struct cache *c, struct bytes prefix);
+/* An open view has rows in [from, to): cache_del_range() would drop their files under it. */
+bool cache_is_viewed(const struct cache *c, struct bytes from, struct bytes to);
 
 /* Rows in memory, each at most once, in no order, from a bucket on: a fair sample of the state
  * while most of it is there. Nothing may change meanwhile. */

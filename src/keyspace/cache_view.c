@@ -129,14 +129,15 @@ void cache_view_close(struct cache_view *v)
     free(v);
 }
 
-bool cache_is_viewed(const struct cache *c, struct bytes prefix)
+bool cache_is_viewed(const struct cache *c, struct bytes from, struct bytes to)
 {
     for (struct queue_node *n = queue_first(&c->views); n != NULL; n = queue_next(&c->views, n)) {
         struct reader r;
         reader_init(&r, buf_bytes(&container_of(n, struct cache_view, node)->prefixes));
         while (reader_left(&r) > 0) {
             const struct bytes viewed = reader_sized(&r);
-            if (bytes_has_prefix(viewed, prefix) || bytes_has_prefix(prefix, viewed))
+            if (bytes_has_prefix(from, viewed) ||
+                (bytes_compare(viewed, from) >= 0 && bytes_compare(viewed, to) < 0))
                 return true;
         }
     }

@@ -5,6 +5,10 @@
  *     "G" db        walk its "K" rows: delete "X" row, bury version; the "K" rows as above
  *     then the G row itself
  *
+ * That walk reads every value of the database. It is spared where the flush left no key in any
+ * database: all versions given until then are dead, and go as one range. Only the "X" table is
+ * walked. Just memory knows of such a flush, so a start with new keys goes the long way.
+ *
  * Small and large are told apart by the estimate in the row. A walk that a crash cuts short begins
  * anew: burying a version twice does no harm. Nothing here touches the digest: nodes purge at
  * different times.
@@ -18,6 +22,7 @@
 #include "keyspace/keyspace_state.h"
 
 #define ONE_BY_ONE_MAX 16384 /* rows; above, a range tombstone */
+#define ONE_BY_ONE_BYTES_MAX ((uint64_t)16 << 20) /* of flushed databases, the same */
 #define STORE_COST 16 /* a walk that asks the store takes as long as so many rows in memory */
 #define VERSION_GRAVE_SIZE 9
 #define DATABASE_GRAVE_SIZE 5
@@ -44,11 +49,22 @@ void grave_bury_version(struct keyspace *k, uint64_t version, uint64_t rows)
     k->now_counters.graves++;
 }
 
-void grave_bury_database(struct keyspace *k, uint32_t number, uint64_t keys)
+static void note_dead_versions(struct keyspace *k)
+{
+    struct counters *n = &k->now_counters;
+    n->dead_versions = n->next_version;
+    for (uint32_t db = 0; db < n->database_count; db++)
+        if (n->databases[db].size > 0)
+            n->dead_versions = 0;
+}
+
+void grave_bury_database(struct keyspace *k, const struct database *d)
 {
     uint8_t key[DATABASE_GRAVE_SIZE] = {'G'}, value[8];
-    put_be32(key + 1, number);
-    put_le64(value, keys);
+    put_be32(key + 1, d->number);
+    put_le64(value, d->size);
+    k->now_counters.flushed_bytes += d->used_bytes;
+    note_dead_versions(k);
     keyspace_row_put(k, bytes_of(key, sizeof(key)), bytes_of(value, sizeof(value)));
     list_grave(k, bytes_of(key, sizeof(key)));
     k->now_counters.graves++;
@@ -72,6 +88,7 @@ static uint64_t list_all(struct keyspace *k)
 void grave_count_all(struct keyspace *k)
 {
     k->now_counters.graves = list_all(k);
+    note_dead_versions(k);
 }
 
 bool graveyard_walks_database(const struct keyspace *k)
@@ -136,7 +153,8 @@ static size_t purge_slice(struct keyspace *k, bool is_large, size_t limit, bool 
     cache_cursor_open(k->cache, &cursor, bytes_of(lower, grave.size), bytes_of(upper, grave.size),
                       FORWARD);
     cache_cursor_expect_end(&cursor);
-    cache_cursor_seek(&cursor, buf_bytes(&k->purge_place));
+    if (bytes_has_prefix(buf_bytes(&k->purge_place), bytes_of(lower, 1)))
+        cache_cursor_seek(&cursor, buf_bytes(&k->purge_place));
     size_t seen = 0;
     struct bytes key, value;
     *done = false;
@@ -155,6 +173,29 @@ static size_t purge_slice(struct keyspace *k, bool is_large, size_t limit, bool 
         buf_append_u8(&k->purge_place, 0); /* the next key */
     }
     seen += cursor.below != NULL ? STORE_COST : 0;
+    cache_cursor_close(&cursor);
+    return seen;
+}
+
+/* Goes on with the "X" rows of the database in k->purge_key. From the last: forwards it might never
+ * catch up with those of new keys. */
+static size_t purge_deadlines(struct keyspace *k, size_t limit, bool *done)
+{
+    const bool has_begun = bytes_has_prefix(buf_bytes(&k->purge_place), BYTES("X"));
+    const uint32_t number = get_be32(buf_data(&k->purge_key) + 1);
+    struct cache_cursor cursor;
+    struct bytes key, value;
+    cache_cursor_open(k->cache, &cursor, BYTES("X"),
+                      has_begun ? buf_bytes(&k->purge_place) : BYTES("Y"), BACKWARD);
+    cache_cursor_expect_end(&cursor);
+    cache_cursor_set_steps(&cursor, limit);
+    while (cache_cursor_next(&cursor, &key, &value))
+        if (get_be32(bytes_data(key) + EXPIRY_KEY_DB) == number)
+            cache_del(k->cache, key);
+    *done = !cursor.is_paused;
+    buf_reset(&k->purge_place);
+    buf_append_bytes(&k->purge_place, cursor.place);
+    const size_t seen = cursor.steps + (cursor.below != NULL ? STORE_COST : 0);
     cache_cursor_close(&cursor);
     return seen;
 }
@@ -191,47 +232,72 @@ static bool choose_grave(struct keyspace *k, uint64_t *rows)
 static void end_grave(struct keyspace *k)
 {
     cache_del(k->cache, buf_bytes(&k->purge_key));
+    if (graveyard_walks_database(k))
+        k->now_counters.flushed_bytes = 0;
     k->now_counters.graves--;
     k->purged_graves++;
     buf_reset(&k->purge_key);
     buf_reset(&k->purge_place);
 }
 
-static bool may_drop_range(struct keyspace *k)
+/* What goes of a large grave as range tombstones: its own rows, and those of dead versions. */
+struct grave_ranges {
+    struct {
+        uint8_t lower[VERSION_GRAVE_SIZE], upper[VERSION_GRAVE_SIZE];
+        size_t size;
+    } of[2];
+    size_t count;
+};
+
+static struct grave_ranges ranges_of(struct bytes grave, uint64_t dead_versions)
 {
-    uint8_t lower[VERSION_GRAVE_SIZE], upper[VERSION_GRAVE_SIZE];
-    const struct bytes grave = buf_bytes(&k->purge_key);
-    bounds_of(grave, lower, upper);
-    return cache_range_room(k->cache) > 0 &&
-           !cache_is_viewed(k->cache, bytes_of(lower, grave.size));
+    struct grave_ranges r = {{{.size = grave.size}, {{'I'}, {'I'}, VERSION_GRAVE_SIZE}},
+                             dead_versions > 0 ? 2 : 1};
+    bounds_of(grave, r.of[0].lower, r.of[0].upper);
+    put_be64(r.of[1].upper + 1, dead_versions);
+    return r;
 }
 
-static void drop_range(struct keyspace *k)
+static bool may_drop(struct keyspace *k, const struct grave_ranges *r)
 {
-    uint8_t lower[VERSION_GRAVE_SIZE], upper[VERSION_GRAVE_SIZE];
-    const struct bytes grave = buf_bytes(&k->purge_key);
-    bounds_of(grave, lower, upper);
-    cache_del_range(k->cache, bytes_of(lower, grave.size), bytes_of(upper, grave.size));
+    for (size_t i = 0; i < r->count; i++)
+        if (cache_is_viewed(k->cache, bytes_of(r->of[i].lower, r->of[i].size),
+                            bytes_of(r->of[i].upper, r->of[i].size)))
+            return false;
+    return cache_range_room(k->cache) >= r->count;
+}
+
+static void drop(struct keyspace *k, const struct grave_ranges *r)
+{
+    for (size_t i = 0; i < r->count; i++)
+        cache_del_range(k->cache, bytes_of(r->of[i].lower, r->of[i].size),
+                        bytes_of(r->of[i].upper, r->of[i].size));
 }
 
 size_t graveyard_purge(struct keyspace *k, size_t limit)
 {
     CHECK(!k->in_entry);
     CHECK(!k->is_reading);
+    const struct counters *n = &k->now_counters;
     size_t seen = 0;
     uint64_t rows;
-    while (seen < limit && k->now_counters.graves > 0 && choose_grave(k, &rows)) {
-        const bool is_large = rows > ONE_BY_ONE_MAX;
-        const bool is_version = buf_bytes(&k->purge_key).size == VERSION_GRAVE_SIZE;
-        if (is_large && !may_drop_range(k))
+    while (seen < limit && n->graves > 0 && choose_grave(k, &rows)) {
+        const bool is_database = graveyard_walks_database(k);
+        const uint64_t dead_versions = is_database ? n->dead_versions : 0;
+        const bool is_large = rows > ONE_BY_ONE_MAX ||
+                              (dead_versions > 0 && n->flushed_bytes > ONE_BY_ONE_BYTES_MAX);
+        const struct grave_ranges ranges = ranges_of(buf_bytes(&k->purge_key), dead_versions);
+        if (is_large && !may_drop(k, &ranges))
             break; /* until a flush has taken the ranges, or a view is closed */
         bool done = true;
-        if (!is_large || !is_version)
+        if (is_large && dead_versions > 0)
+            seen += purge_deadlines(k, limit - seen, &done);
+        else if (!is_large || is_database)
             seen += purge_slice(k, is_large, limit - seen, &done);
         if (!done)
             break;
         if (is_large)
-            drop_range(k);
+            drop(k, &ranges);
         end_grave(k);
         seen++;
     }

@@ -450,13 +450,13 @@ uint64_t keyspace_flush(struct keyspace *k, uint32_t db)
 {
     CHECK(!k->is_reading);
     struct database *d = database_at(k, db);
-    const uint64_t size = d->size;
-    if (size == 0)
+    const struct database flushed = *d;
+    if (flushed.size == 0)
         return 0; /* no row has its number */
-    grave_bury_database(k, d->number, size);
     *d = (struct database){.number = k->now_counters.next_number++};
+    grave_bury_database(k, &flushed);
     k->front_is_deadline = false;
-    return size;
+    return flushed.size;
 }
 
 uint64_t keyspace_next_version(struct keyspace *k)

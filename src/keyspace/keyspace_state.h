@@ -25,6 +25,9 @@ struct counters {
     uint32_t next_number;
     uint32_t database_count;
     uint64_t graves; /* not stored: G rows are counted at the start */
+    /* Not stored. No key has a version below it, and all of flushed databases do; 0: not known. */
+    uint64_t dead_versions;
+    uint64_t flushed_bytes; /* not stored: of databases flushed since one was last purged */
     struct database databases[DATABASES_MAX];
 };
 
@@ -107,7 +110,8 @@ struct bytes keyspace_row_key(struct keyspace *k, uint32_t db, struct bytes name
 
 /* Buries what was reached by a number that nobody uses any more. rows: about how many. */
 void grave_bury_version(struct keyspace *k, uint64_t version, uint64_t rows);
-void grave_bury_database(struct keyspace *k, uint32_t number, uint64_t keys);
+/* d: as it was; another has taken its place. */
+void grave_bury_database(struct keyspace *k, const struct database *d);
 void grave_count_all(struct keyspace *k);
 
 /* The row of fronts, for a cut; and as the state has them that was just opened. */

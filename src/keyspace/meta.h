@@ -17,6 +17,7 @@
 
 #define META_KEY_NAME 13   /* where the name begins in a K row's key */
 #define EXPIRY_KEY_NAME 21 /* and in an X row's */
+#define EXPIRY_KEY_DB 9    /* where its database begins there */
 #define ITEM_KEY_SUBKEY 10
 #define META_FIELDS_MAX 96
 #define META_OVERHEAD 56   /* logical bytes of a key beside its name and value */

@@ -13,7 +13,7 @@ libkeyspace_a_SOURCES = \
 	%D%/key_sizes.h %D%/key_sizes.c %D%/front.h %D%/front.c %D%/expire.h %D%/expire.c %D%/evict.h %D%/evict.c %D%/graveyard.h %D%/graveyard.c
 
 KEYSPACE_TESTS = tests/unit/test_access tests/unit/test_table tests/unit/test_cut_order tests/unit/test_gaps tests/unit/test_cache tests/unit/test_deleted_rows tests/unit/test_keyspace tests/unit/test_object tests/unit/test_fences tests/unit/test_front tests/unit/test_key_sizes tests/unit/test_evict \
-	tests/fuzz/fuzz_object
+	tests/unit/test_graveyard tests/fuzz/fuzz_object
 check_PROGRAMS += $(KEYSPACE_TESTS)
 KEYSPACE_LIBS = libkeyspace.a libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
 
@@ -65,6 +65,10 @@ tests_unit_test_front_SOURCES = tests/unit/test_front.c tests/unit/test.h \
 	tests/unit/keyspace_world.h
 tests_unit_test_front_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_front_LDADD = $(KEYSPACE_LIBS)
+tests_unit_test_graveyard_SOURCES = tests/unit/test_graveyard.c tests/unit/test.h \
+	tests/unit/keyspace_world.h
+tests_unit_test_graveyard_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_graveyard_LDADD = $(KEYSPACE_LIBS)
 tests_unit_test_key_sizes_SOURCES = tests/unit/test_key_sizes.c tests/unit/test.h \
 	tests/unit/keyspace_world.h
 tests_unit_test_key_sizes_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)

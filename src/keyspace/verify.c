@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define EXPIRY_KEY_DB 9
 #define PACE_BYTES ((uint64_t)256 << 10) /* told at once */
 #define ROW_BYTES 128 /* what a row costs beside its bytes: of small ones fewer bytes are read */
 #define NAMED_MAX 20 /* bytes of a row's key that an error names */

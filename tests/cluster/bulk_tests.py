@@ -1,6 +1,10 @@
 """bulk_tests.py -- commands that delete thousands of elements at once (src/keyspace/object_span.h)."""
+import contextlib
+import glob
+import os
 import random
 import subprocess
+import time
 from typing import Iterator
 
 from avow import Client, Cluster, Node, ReplyError, fresh_seed
@@ -128,5 +132,46 @@ def a_stream_whose_last_id_was_set_back_stays_whole() -> None:
         check_sound(node)
 
 
+def state_bytes(node: Node) -> int:
+    total = 0
+    for path in glob.glob(node.home + "/state/*/*.sst"):
+        with contextlib.suppress(FileNotFoundError):
+            total += os.path.getsize(path)
+    return total
+
+
+def flushall_gives_the_disk_back_again_and_again() -> None:
+    """Two databases and a large hash are buried at once, so their ranges overlap; new objects lie right behind them."""
+    chance = random.Random(fresh_seed())
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        for turn in range(3):
+            client = Client(node.address, 60)
+            for db in (1, 0):
+                client.call("SELECT", db)
+                client.call("EVAL", "for i = 1, 17000 do redis.call('SET', i, i, 'EX', 1000 + i) redis.call('HSET', 'hash', i, i) end", 0)
+                for i in range(10):
+                    client.call("SET", "large:%d" % i, chance.randbytes(1 << 20))
+            client.call("SAVE")
+            assert state_bytes(node) > 20 << 20
+            for words in (["MULTI"], ["DEL", "hash"], ["FLUSHALL"], ["EVAL", FILL, 0, 1], ["SET", "new", turn, "EX", 1000], ["EXEC"]):
+                client.call(*words)
+            digest = client.call("DEBUG", "DIGEST")
+            if turn == 1:  # before the purge is on disk
+                node.kill()
+                node.start()
+                cluster.wait_ready(node)
+            end = time.monotonic() + 60
+            while node.info("memory")["lazyfree_pending_objects"] != "0" or state_bytes(node) > 4 << 20:
+                assert time.monotonic() < end, "%d bytes stay" % state_bytes(node)
+                time.sleep(0.1)
+            check_sound(node)
+            node.start()
+            cluster.wait_ready(node)
+            assert node.call("DEBUG", "DIGEST") == digest
+        cluster.check_logs()
+
+
 TESTS = [deleting_a_range_equals_deleting_one_by_one, a_large_trim_changes_few_rows,
-         a_stream_whose_last_id_was_set_back_stays_whole]
+         a_stream_whose_last_id_was_set_back_stays_whole, flushall_gives_the_disk_back_again_and_again]

@@ -348,7 +348,9 @@ static void check_view(struct run *r)
         const struct bytes known = buf_bytes(&r->model.keys[i]);
         if (!bytes_has_prefix(known, r->prefix))
             continue;
-        assert_true(cache_is_viewed(r->cache, known));
+        assert_true(cache_is_viewed(r->cache, known, BYTES("\xff")));
+        assert_true(cache_is_viewed(r->cache, BYTES_NONE, BYTES("\xff")));
+        assert_false(cache_is_viewed(r->cache, BYTES("\xfe"), BYTES("\xff")));
         assert_int_equal(cache_get(cache, known, &value), r->viewed.is_there[i]);
         if (!r->viewed.is_there[i])
             continue;
