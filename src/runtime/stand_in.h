@@ -21,6 +21,7 @@ struct stand_in_options {
     void *context;
 };
 
+/* The main thread has taken the half when it returns: no turn runs before stand_in_give(). */
 struct stand_in *stand_in_start(const struct stand_in_options *options);
 void stand_in_stop(struct stand_in *s); /* by the main thread, which has not taken the half */
 

@@ -582,6 +582,7 @@ void node_start(struct node *n)
     if (n->stand_in != NULL || n->config->loops != 2 || consensus_is_alone(n->consensus))
         return;
     n->stand_in = stand_in_start(&(struct stand_in_options){n->loop, turn_and_wait, n});
+    stand_in_give(n->stand_in, clock_boot_us());
 }
 
 /* The peers' bell tells of what can be read; for all else in their loop, names and timeouts, the

@@ -34,6 +34,9 @@ static void begin(struct half *h)
     *h = (struct half){0};
     assert_int_equal(loop_new(&h->loop, &e), STATUS_OK);
     h->stand_in = stand_in_start(&(struct stand_in_options){h->loop, turn, h});
+    loop_nap(50 * TURN_US);
+    assert_int_equal(atomic_load(&h->turns), 0);
+    stand_in_give(h->stand_in, clock_boot_us());
 }
 
 static void end(struct half *h)
