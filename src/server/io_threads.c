@@ -217,8 +217,15 @@ static void read_input(struct io_thread *t, struct io_link *l)
     note(&t->telling, l, got > 0 ? IO_INPUT : IO_INPUT | IO_HUNG_UP);
 }
 
+/* Closing would not do: a child process has the socket too, until its exec. */
+static void unwatch(struct io_thread *t, struct io_link *l)
+{
+    epoll_ctl(t->poll_fd, EPOLL_CTL_DEL, l->socket.fd, NULL); /* fails if it was never watched */
+}
+
 static void forget(struct io_thread *t, struct io_link *l)
 {
+    unwatch(t, l);
     if (l->lingers)
         queue_remove(&l->lingering_node);
     stream_close(&l->socket);
@@ -275,7 +282,7 @@ static void obey(struct io_thread *t, struct io_link *l, unsigned orders)
     if (orders & ORDER_CLOSE) {
         linger(t, l);
     } else if (orders & ORDER_RETURN) {
-        epoll_ctl(t->poll_fd, EPOLL_CTL_DEL, l->socket.fd, NULL);
+        unwatch(t, l);
         note(&t->telling, l, IO_RETURNED);
     }
 }
@@ -486,6 +493,7 @@ void io_threads_awake(struct io_threads *io)
 static void order(struct io_link *l, unsigned what)
 {
     CHECK(self == NULL);
+    CHECK(!l->is_leaving); /* its thread may have let it go already */
     if (l->orders == 0)
         note(&l->thread->giving, l, 0);
     l->orders |= what;
@@ -527,7 +535,7 @@ static ssize_t link_read(struct stream *s, void *to, size_t size)
     memcpy(to, buf_data(&l->in), got);
     buf_consume(&l->in, got);
     s->has_more = l->in.size > 0 || l->end != STREAM_AGAIN;
-    if (s->has_more)
+    if (s->has_more || l->is_leaving)
         return (ssize_t)got;
     if (l->in.capacity > BUFFER_KEPT)
         buf_clear(&l->in);
@@ -591,8 +599,8 @@ void io_link_return(struct io_link *l)
 {
     if (l->is_leaving)
         return;
-    l->is_leaving = true;
     order(l, ORDER_RETURN);
+    l->is_leaving = true;
 }
 
 bool io_link_is_misplaced(const struct io_link *l)
@@ -627,6 +635,7 @@ bool io_link_has_failed(const struct io_link *l)
 
 static void free_link(struct io_link *l)
 {
+    CHECK(l->orders == 0);
     l->thread->figures.clients--;
     l->thread->all->clients--;
     buf_clear(&l->in);

@@ -177,6 +177,44 @@ static void a_stream_comes_back_with_all_that_was_under_way(void **state)
     end(&w);
 }
 
+static void a_link_that_is_leaving_reads_nothing_more(void **state)
+{
+    (void)state;
+    struct world w;
+    char to[16];
+    begin(&w, 1);
+    assert_int_equal(send(w.client, "first", 5, 0), 5);
+    wait_for(&w, IO_INPUT);
+    io_link_return(w.stream.link);
+    io_threads_give(w.io);
+    assert_int_equal(send(w.client, "second", 6, 0), 6);
+    assert_int_equal(stream_read(&w.stream, to, sizeof(to)), 5);
+    assert_int_equal(stream_read(&w.stream, to, sizeof(to)), STREAM_AGAIN);
+    wait_for(&w, IO_RETURNED);
+    assert_int_equal(w.in.size, 0);
+    assert_int_equal(stream_read(&w.stream, to, sizeof(to)), 6);
+    end(&w);
+}
+
+/* As while a child process is between fork and exec: closing does not end the socket's events. */
+static void a_closed_link_hears_nothing_of_a_socket_that_lives_on(void **state)
+{
+    (void)state;
+    struct world w;
+    begin(&w, 1);
+    const int copy = dup(w.stream.fd);
+    stream_close(&w.stream);
+    io_threads_give(w.io);
+    struct io_thread_figures figures = {.clients = 1};
+    for (; figures.clients > 0; io_thread_figures(w.io, 1, &figures))
+        io_threads_take(w.io);
+    assert_int_equal(shutdown(w.client, SHUT_WR), 0);
+    loop_nap(50000);
+    assert_true(io_threads_sleep(w.io)); /* no news */
+    close(copy);
+    end(&w);
+}
+
 static void a_thread_that_is_not_wanted_any_more_has_misplaced_links(void **state)
 {
     (void)state;
@@ -194,6 +232,8 @@ int main(void)
         cmocka_unit_test(bytes_go_both_ways_and_the_end_comes_last),
         cmocka_unit_test(a_full_link_takes_no_more_until_there_is_room),
         cmocka_unit_test(a_stream_comes_back_with_all_that_was_under_way),
+        cmocka_unit_test(a_link_that_is_leaving_reads_nothing_more),
+        cmocka_unit_test(a_closed_link_hears_nothing_of_a_socket_that_lives_on),
         cmocka_unit_test(a_thread_that_is_not_wanted_any_more_has_misplaced_links),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
