@@ -4,6 +4,7 @@ As root each node runs in a network namespace of its own, joined by a bridge, so
 cut one-way (a blackhole route in the sender's namespace). Otherwise all nodes share 127.0.0.1 and
 cutting is not offered. Whatever was made is taken away by Cluster.close(), by name and process id.
 """
+import functools
 import itertools
 import os
 import re
@@ -104,6 +105,7 @@ def make_certificates(directory, *names):
             "--tls-ca-cert-file", directory + "/ca.crt"]
 
 
+@functools.cache
 def is_sanitized():
     """The server is built with sanitizers: some ten times slower."""
     with open(SERVER, "rb") as f:

@@ -214,10 +214,13 @@ LARGE_CACHE = ["--disk-reserve", "64mb", "--cache-size", "1gb",  # holds more th
                "--flush-interval", "3600"]
 
 
-def fill_up(node, words):
-    """SETs until growth is refused for a second, though the state was flushed."""
+def fill_up(node, expiring=False):
+    """SETs until growth is refused for a second, though the state was flushed. Keys that expire live the longer the longer that takes:
+    else a slow server would never get full."""
+    began = time.monotonic()
     client, value, refused_since, i = Client(node.address, 60), os.urandom(10000), None, 0
     while refused_since is None or time.monotonic() - refused_since < 1:
+        words = ("EX", max(5, int(time.monotonic() - began) // 2)) if expiring else ()
         for _ in range(50):
             client.send("SET", "fill:%d" % i, value, *words)
             i += 1
@@ -254,14 +257,14 @@ def is_left_by_deleting(count):
         try:
             cluster.form()
             through = cluster.nodes[-1]
-            last = fill_up(through, ())
+            last = fill_up(through)
             for first in range(0, last, 500):
                 until_taken(through, "DEL", *("fill:%d" % i for i in range(first, first + 500)))
             wait_written(through, 60)
-            fill_up(through, ())
+            fill_up(through)
             until_taken(through, "FLUSHALL")
             wait_written(through, 60)
-            fill_up(through, ("EX", "5"))
+            fill_up(through, expiring=True)
             wait_written(through, 60)
             assert all(node.running() for node in cluster.nodes)
             cluster.check_equal(60)
@@ -292,7 +295,7 @@ def a_full_disk_is_left_by_deleting_few_large_keys_among_many():
         cluster.form()
         for first in range(0, 100000, 5000):
             node.call("MSET", *(word for i in range(first, first + 5000) for word in ("small:%d" % i, "")))
-        last = fill_up(node, ())
+        last = fill_up(node)
         until_taken(node, "DEL", *("fill:%d" % i for i in range(last)))
         end = time.monotonic() + 60
         while shutil.disk_usage(node.home).free < 200 << 20:

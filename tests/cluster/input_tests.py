@@ -491,7 +491,7 @@ def much_data_is_ready_within_seconds_after_a_kill_and_after_an_end():
                 node.start(wait=False)
             for node in cluster.nodes:
                 node.wait_port()
-            cluster.wait_writable()
+            cluster.wait_writable(60)
             took = time.monotonic() - begin
             print("    all ready %.1f s after a %s of all" % (took, how))
             assert took < (60 if is_sanitized() else 10), "%.1f s until a write after %s" % (took, how)

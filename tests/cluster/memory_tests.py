@@ -9,7 +9,7 @@ import signal
 import socket
 import time
 
-from avow import Client, Cluster, ReplyError, Skipped
+from avow import Client, Cluster, ReplyError, Skipped, is_sanitized
 from bad_disk_tests import with_bad_disks
 from shim import HANG, SYNC, WRITE
 from snapshot_tests import wait_for
@@ -26,6 +26,8 @@ BOUND_MB = 64 + 128 + 256 + 2 * (VALUE_BYTES >> 20) + 64
 
 
 def resident_mb(node):
+    if is_sanitized():
+        raise Skipped("a sanitizer's own memory would count as the server's")
     with open("/proc/%d/status" % server_pid(node)) as f:
         for line in f:
             if line.startswith("VmRSS:"):
@@ -223,6 +225,8 @@ def a_flush_that_never_ends_is_said_to_clients_after_a_while():
 
 
 def the_allocator_tells_what_it_holds():
+    if is_sanitized():
+        raise Skipped("a sanitizer has an allocator of its own")
     with Cluster(1) as cluster:
         cluster.form()
         assert b"jemalloc statistics" in cluster.nodes[0].call("MEMORY", "MALLOC-STATS")
