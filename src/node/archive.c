@@ -18,47 +18,14 @@ static struct archive *of(struct job *job)
     return container_of(job, struct archive, job);
 }
 
-/* Of the entries that the log has no more, first .. last are in no segment. A log that is cut again
- * behind a gap makes that one longer. */
-static void note_gap(struct archive *a, raft_index first, raft_index last)
-{
-    if (first > MIN(last, a->base))
-        return;
-    if (a->gaps == 0 || first != a->gap_last + 1) {
-        a->gaps++;
-        a->gap_first = first;
-    }
-    a->gap_last = MIN(last, a->base);
-}
-
-/* How far the segments that are there reach from the log's beginning without a gap, and what gaps
- * earlier lives left before it. What lies before the first segment was never archived. */
-static void look_at_names(struct archive *a, const struct segment_names *list)
-{
-    raft_index covered = list->count > 0 ? list->names[0].first - 1 : a->base;
-    a->archived = a->base;
-    for (size_t i = 0; i < list->count; i++) {
-        const struct segment_name *name = &list->names[i];
-        note_gap(a, covered + 1, name->first - 1);
-        covered = MAX(covered, name->last);
-        if (name->first <= a->archived + 1)
-            a->archived = MAX(a->archived, name->last);
-    }
-    note_gap(a, covered + 1, a->base);
-}
-
 static void look_work(struct job *job)
 {
     struct archive *a = of(job);
-    struct segment_names list = {0};
     a->status = disk_make_dir(a->task.disk, a->dir, &a->error);
     if (a->status == STATUS_OK)
         a->status = disk_make_dir(a->task.disk, a->task.dir, &a->error);
     if (a->status == STATUS_OK)
-        a->status = segment_list(a->task.disk, a->task.dir, a->task.cluster, &list, &a->error);
-    if (a->status == STATUS_OK)
-        look_at_names(a, &list);
-    segment_names_clear(&list);
+        a->status = segment_list(a->task.disk, a->task.dir, a->task.cluster, &a->names, &a->error);
 }
 
 static void write_work(struct job *job)
@@ -89,6 +56,35 @@ static bool is_on(const struct consensus *c)
     return c->o.archive_dir != NULL && *c->o.archive_dir != '\0';
 }
 
+/* Of the entries that the log has no more, first .. last are in no segment. A log that is cut again
+ * behind a gap makes that one longer. */
+static void note_gap(struct archive *a, raft_index first, raft_index last)
+{
+    if (first > MIN(last, a->base))
+        return;
+    if (a->gaps == 0 || first != a->gap_last + 1) {
+        a->gaps++;
+        a->gap_first = first;
+    }
+    a->gap_last = MIN(last, a->base);
+}
+
+/* How far the segments that are there reach from the log's beginning without a gap, and what gaps
+ * earlier lives left before it. What lies before the first segment was never archived. */
+static void look_at_names(struct archive *a, const struct segment_names *list)
+{
+    raft_index covered = list->count > 0 ? list->names[0].first - 1 : a->base;
+    a->archived = a->base;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct segment_name *name = &list->names[i];
+        note_gap(a, covered + 1, name->first - 1);
+        covered = MAX(covered, name->last);
+        if (name->first <= a->archived + 1)
+            a->archived = MAX(a->archived, name->last);
+    }
+    note_gap(a, covered + 1, a->base);
+}
+
 static void tell_gap(const struct consensus *c)
 {
     log_error("consensus", "the archive has a gap: make a backup", "first=%" PRIu64 " last=%" PRIu64
@@ -112,6 +108,9 @@ static void job_results(struct consensus *c)
 {
     struct archive *a = &c->archive;
     a->job_runs = a->job_done = false;
+    if (a->status == STATUS_OK && !a->is_known)
+        look_at_names(a, &a->names);
+    segment_names_clear(&a->names);
     if (a->status != STATUS_OK) {
         failed(c);
         return;
@@ -200,4 +199,5 @@ raft_index archive_limit(struct consensus *c, const struct raft_status *at)
 void archive_close(struct consensus *c)
 {
     segment_task_clear(&c->archive.task);
+    segment_names_clear(&c->archive.names);
 }

@@ -20,6 +20,7 @@ struct archive {
     bool is_known;         /* what lies there was looked at */
     const char *dir;       /* in it node-<id>, where the task writes */
     struct segment_task task;
+    struct segment_names names; /* that the look found */
     raft_index base;       /* the log begins behind it: at the look, at the newest gap */
     raft_index archived;   /* everything up to here is there, or counted as a gap */
     raft_index gap_first, gap_last; /* the newest gap */
