@@ -44,8 +44,8 @@ AS_IF([test "x$enable_sanitizers" != xno && test "x$enable_sanitizers" != x],
    enable_lto=no])
 
 # A request passes small functions of many files, so the server gains by inlining across them.
-# Objects also hold plain code, which the tests and tools link in a fraction of the time. Warnings
-# were given for each file; those across files about uninitialized results are false.
+# Objects also hold plain code, which the tests and tools link in a fraction of the time. Values
+# that may be uninitialized are warned of within a file, not across files.
 lto_cflags="-flto=auto -ffat-lto-objects"
 AS_IF([test "x$enable_lto" = xyes],
   [AC_MSG_CHECKING([whether $CC takes $lto_cflags])

@@ -68,8 +68,7 @@ static void find_front(struct keyspace *k, struct bytes end)
     cache_cursor_open(k->cache, &cursor, front_key(k, FRONT_DEADLINES), end, FORWARD);
     for (int passed = 0; is_there && !is_deadline && passed < PASSED_MAX; passed++) {
         is_there = cache_cursor_next(&cursor, &key, &value);
-        is_deadline = is_there &&
-                      keyspace_database_of(k, get_be32(bytes_data(key) + 9), &selected) != NULL;
+        is_deadline = is_there && keyspace_database_of(k, expiry_key_db(key), &selected) != NULL;
     }
     front_raise(k, FRONT_DEADLINES, is_there ? key : end);
     k->front_is_deadline = is_deadline;
@@ -107,7 +106,7 @@ static bool next_entry(struct keyspace *k, struct cache_cursor *cursor, uint32_t
 {
     struct bytes value;
     while (cache_cursor_next(cursor, key, &value))
-        if (keyspace_database_of(k, get_be32(bytes_data(*key) + 9), selected) != NULL)
+        if (keyspace_database_of(k, expiry_key_db(*key), selected) != NULL)
             return true;
     return false;
 }

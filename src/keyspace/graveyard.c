@@ -9,9 +9,9 @@
  * database: all versions given until then are dead, and go as one range. Only the "X" table is
  * walked. Just memory knows of such a flush, so a start with new keys goes the long way.
  *
- * Small and large are told apart by the estimate in the row. A walk that a crash cuts short begins
- * anew: burying a version twice does no harm. Nothing here touches the digest: nodes purge at
- * different times.
+ * Small and large are told apart by the estimate in the row, after such a flush also by bytes. A
+ * walk that a crash cuts short begins anew: burying a version twice does no harm. Nothing here
+ * touches the digest: nodes purge at different times.
  *
  * What is to be purged next stands in a list, oldest burial first: versions die in any order, so a
  * search for the next G row would pass those that have gone, again and again. The list is bounded;
@@ -190,7 +190,7 @@ static size_t purge_deadlines(struct keyspace *k, size_t limit, bool *done)
     cache_cursor_expect_end(&cursor);
     cache_cursor_set_steps(&cursor, limit);
     while (cache_cursor_next(&cursor, &key, &value))
-        if (get_be32(bytes_data(key) + EXPIRY_KEY_DB) == number)
+        if (expiry_key_db(key) == number)
             cache_del(k->cache, key);
     *done = !cursor.is_paused;
     buf_reset(&k->purge_place);

@@ -68,6 +68,11 @@ static inline uint32_t meta_key_db(struct bytes key)
     return get_be32(bytes_data(key) + 1);
 }
 
+static inline uint32_t expiry_key_db(struct bytes key)
+{
+    return get_be32(bytes_data(key) + EXPIRY_KEY_DB);
+}
+
 static inline uint64_t meta_key_position(struct bytes key)
 {
     return get_be64(bytes_data(key) + 5);

@@ -113,7 +113,7 @@ static bool expiry_row(struct verify *v, struct bytes key, struct bytes value)
 {
     if (key.size < EXPIRY_KEY_NAME || value.size > 0)
         return verify_wrong(v, "it is no deadline of a key");
-    struct tally *t = tally_of(v, get_be32(bytes_data(key) + EXPIRY_KEY_DB));
+    struct tally *t = tally_of(v, expiry_key_db(key));
     if (t != NULL && bytes_compare(key, buf_bytes(&v->front)) < 0)
         return verify_wrong(v, "searches for deadlines begin behind it");
     if (t != NULL)

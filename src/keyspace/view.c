@@ -47,8 +47,8 @@ static void note_first_due(struct keyspace *k)
     cache_cursor_open(k->cache, &cursor, bytes_of(from, sizeof(from)), bytes_of(to, sizeof(to)),
                       FORWARD);
     if (cache_cursor_next(&cursor, &key, &value))
-        keyspace_note_due(k, get_be32(bytes_data(key) + sizeof(from)),
-                          bytes_from(key, EXPIRY_KEY_NAME), get_be64(bytes_data(key) + 1));
+        keyspace_note_due(k, expiry_key_db(key), bytes_from(key, EXPIRY_KEY_NAME),
+                          get_be64(bytes_data(key) + 1));
     cache_cursor_close(&cursor);
 }
 

@@ -55,7 +55,6 @@ struct stand_in *stand_in_start(const struct stand_in_options *options)
     s->options = *options;
     pthread_mutex_init(&s->half, NULL);
     pthread_mutex_lock(&s->half);
-    expect(s, clock_boot_us());
     thread_start(&s->thread, "consensus", run, s);
     return s;
 }

@@ -12,7 +12,7 @@
 #include "server/server.h"
 
 #define STALL_US 5000000 /* who takes nothing for so long while others need the memory is closed */
-/* From here on jemalloc gives the pages back within free(): 2 ms, and 45 for 200 MB. */
+/* From here on jemalloc gives the pages back within free(): 45 ms for 200 MB. */
 #define SLOW_FREE_BYTES ((size_t)8 << 20)
 
 struct release {

@@ -4,7 +4,9 @@ As root each node runs in a network namespace of its own, joined by a bridge, so
 cut one-way (a blackhole route in the sender's namespace). Otherwise all nodes share 127.0.0.1 and
 cutting is not offered. Whatever was made is taken away by Cluster.close(), by name and process id.
 """
+import contextlib
 import functools
+import glob
 import itertools
 import os
 import re
@@ -276,6 +278,14 @@ class Node:
                 continue
             shutil.rmtree(path) if os.path.isdir(path) else os.unlink(path)
         self.founder = False
+
+    def tables(self):
+        """The state's files with their sizes."""
+        sizes = {}
+        for path in glob.glob(self.home + "/state/*/*.sst"):
+            with contextlib.suppress(FileNotFoundError):
+                sizes[path] = os.path.getsize(path)
+        return sizes
 
     def terminate(self, seconds=20):
         self.process.terminate()

@@ -1,7 +1,4 @@
 """bulk_tests.py -- commands that delete thousands of elements at once (src/keyspace/object_span.h)."""
-import contextlib
-import glob
-import os
 import random
 import subprocess
 import time
@@ -133,11 +130,7 @@ def a_stream_whose_last_id_was_set_back_stays_whole() -> None:
 
 
 def state_bytes(node: Node) -> int:
-    total = 0
-    for path in glob.glob(node.home + "/state/*/*.sst"):
-        with contextlib.suppress(FileNotFoundError):
-            total += os.path.getsize(path)
-    return total
+    return sum(node.tables().values())
 
 
 def flushall_gives_the_disk_back_again_and_again() -> None:
