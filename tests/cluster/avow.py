@@ -303,13 +303,21 @@ class Node:
         return dict(line.split(":", 1) for line in text.splitlines() if ":" in line)
 
 
+def memory_directory():
+    """A place for files whose syncs never stall; None where there is none with room."""
+    place = "/dev/shm"
+    return place if os.access(place, os.W_OK) and shutil.disk_usage(place).free >= 2 << 30 else None
+
+
 class Cluster:
     numbers = itertools.count()
 
-    def __init__(self, count=3, namespaces=None, options=(), directory=None):
+    def __init__(self, count=3, namespaces=None, options=(), directory=None, steady_disk=False):
+        """steady_disk: for who wants one term. After heavy writes a real disk can stall a sync for 300 ms, and the leader
+        then hands over, as it should."""
         self.namespaces = can_use_namespaces() if namespaces is None else namespaces
         self.options = list(options)
-        self.directory = directory or tempfile.mkdtemp(prefix="avow-test-")
+        self.directory = directory or tempfile.mkdtemp(prefix="avow-test-", dir=memory_directory() if steady_disk else None)
         self.own_directory = directory is None
         if os.environ.get("AVOW_TLS") == "1":  # any scenario, with nodes that speak nothing but TLS with each other
             self.options = make_certificates(self.directory + "/tls") + ["--tls-replication", "required"] + self.options

@@ -158,7 +158,7 @@ def a_dead_link_is_replaced_in_bounded_time():
     its own time-outs; the others go on in the same term; when the link is back, so is the follower."""
     if not can_use_namespaces():
         raise Skipped("needs root for network namespaces")
-    with Cluster() as cluster:
+    with Cluster(steady_disk=True) as cluster:
         cluster.form()
         leader = cluster.leader()
         term = leader.info("raft")["raft_term"]
@@ -244,7 +244,7 @@ def large_pipelines_do_not_unseat_the_leader():
 
 def a_command_that_takes_long_costs_no_term():
     """Others are heard and answered meanwhile (D19), and write through any other node."""
-    with Cluster(3) as cluster:
+    with Cluster(3, steady_disk=True) as cluster:
         cluster.form()
         leader = cluster.leader()
         term = leader.info("raft")["raft_term"]
