@@ -73,11 +73,14 @@ bool kv_compact_step(struct kv *kv)
     return kv->ops->compact_step == NULL || kv->ops->compact_step(kv);
 }
 
-enum status kv_give_back(struct kv *kv, struct kv_range range, struct error *e)
+enum status kv_give_back(struct kv *kv, const struct kv_range *ranges, size_t count,
+                         enum kv_pace pace, struct error *e)
 {
-    CHECK(range.from.size > 0);
-    check_range(range.from, range.to);
-    return kv->ops->give_back(kv, range, e);
+    for (size_t i = 0; i < count; i++) {
+        CHECK(ranges[i].from.size > 0);
+        check_range(ranges[i].from, ranges[i].to);
+    }
+    return count == 0 ? STATUS_OK : kv->ops->give_back(kv, ranges, count, pace, e);
 }
 
 enum status kv_checkpoint(struct kv *kv, const char *path, struct error *e)

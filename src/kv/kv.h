@@ -124,11 +124,14 @@ struct kv_ingest {
 };
 enum status kv_ingest(struct kv *kv, const struct kv_ingest *ingest, struct error *e) MUST_CHECK;
 
-/* Gives back the disk space of a range, with an end, that kv_ingest() has deleted. No row was put
- * in it since, nor may one ever be, nor may anybody look for one: some of the old rows may be there
- * again. Whole files go at once; rows that share one with others go by a compaction, later. By the
- * thread that ingests. State DB only. */
-enum status kv_give_back(struct kv *kv, struct kv_range range, struct error *e) MUST_CHECK;
+enum kv_pace { KV_AT_ONCE, KV_GENTLY /* in the background, so that syncs keep their rate */ };
+
+/* Gives back the disk space of ranges, each with an end, that kv_ingest() has deleted. No row was
+ * put in them since, nor may one ever be, nor may anybody look for one: some of the old rows may be
+ * there again. Whole files go at that pace; rows that share one with others go by a compaction,
+ * later. By the thread that ingests. State DB only. */
+enum status kv_give_back(struct kv *kv, const struct kv_range *ranges, size_t count,
+                         enum kv_pace pace, struct error *e) MUST_CHECK;
 
 #define KV_LEVELS 7 /* RocksDB's default */
 #define KV_ONE_LEVEL_BYTES ((uint64_t)256 << 20) /* up to here a compaction rewrites all rows */

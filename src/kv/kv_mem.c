@@ -275,9 +275,10 @@ static enum status mem_drop_range(struct kv *kv, struct kv_range range, uint64_t
     return kv_operation(k, MEM_WRITES, &done, e);
 }
 
-static enum status mem_give_back(struct kv *kv, struct kv_range range, struct error *e)
+static enum status mem_give_back(struct kv *kv, const struct kv_range *ranges, size_t count,
+                                 enum kv_pace pace, struct error *e)
 {
-    (void)range, (void)e; /* as above */
+    (void)ranges, (void)count, (void)pace, (void)e; /* as above */
     CHECK(!kv_mem_of(kv)->wal);
     return STATUS_OK;
 }

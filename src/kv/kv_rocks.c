@@ -27,6 +27,7 @@
 #include "kv/kv_rocks_options.h"
 
 #define INGEST_DIR "ingest"
+#define TRASH_DIR INGEST_DIR "/trash" /* there every release sweeps it */
 #define WAIT_FOR_ROOM_NS 100000000
 #define OPEN_BYTES ((uint64_t)1 << 20)
 
@@ -96,6 +97,7 @@ static void make_options(struct kv_rocks *k, const struct kv_options *options)
 
 static void rocks_free(struct kv_rocks *k)
 {
+    trash_free(k->trash);
     wal_fill_clear(&k->fill);
     rocks_starts_clear(&k->starts);
     if (k->family != NULL)
@@ -142,8 +144,8 @@ static enum status look_for_database(struct disk *d, const struct kv_options *op
     return status;
 }
 
-/* What an ingest left behind that did not come to its end. */
-static enum status sweep_ingest_dir(struct disk *d, const struct kv_rocks *k, struct error *e)
+/* Without what an earlier life left there: the files of an unfinished ingest, the trash. */
+static enum status make_ingest_dir(struct disk *d, struct kv_rocks *k, struct error *e)
 {
     char path[DISK_PATH_MAX];
     enum status status = disk_join(path, k->path, INGEST_DIR, e);
@@ -151,6 +153,10 @@ static enum status sweep_ingest_dir(struct disk *d, const struct kv_rocks *k, st
         status = disk_remove(d, path, e);
     if (status == STATUS_OK)
         status = disk_make_dir(d, path, e);
+    if (status == STATUS_OK)
+        status = disk_join(path, k->path, TRASH_DIR, e);
+    if (status == STATUS_OK)
+        k->trash = trash_new(d, path);
     return status;
 }
 
@@ -229,7 +235,7 @@ enum status kv_rocks_open(struct disk *d, const struct kv_options *options, stru
     if (status == STATUS_OK)
         status = open_database(k, e);
     if (status == STATUS_OK && !k->wal && !k->read_only)
-        status = sweep_ingest_dir(d, k, e);
+        status = make_ingest_dir(d, k, e);
     if (status != STATUS_OK) {
         rocks_free(k);
         return status;
@@ -593,10 +599,8 @@ static void put_key_before(struct buf *key, struct bytes end)
 /* RocksDB drops whole files whose keys all lie between two, these included; not those of level 0.
  * So that the file stays that says "deleted" of the whole range, and hides what is left of it in
  * files at its edges, the two are a little within it. What is marked then is compacted in time. */
-static enum status rocks_give_back(struct kv *kv, struct kv_range range, struct error *e)
+static enum status drop_files_in(struct kv_rocks *k, struct kv_range range, struct error *e)
 {
-    struct kv_rocks *k = rocks_of(kv);
-    CHECK(!k->wal);
     struct buf first = {0}, last = {0};
     char *text = NULL;
     buf_append_bytes(&first, range.from);
@@ -612,6 +616,39 @@ static enum status rocks_give_back(struct kv *kv, struct kv_range range, struct 
     buf_clear(&first);
     buf_clear(&last);
     return rocks_failed(k->path, text, e);
+}
+
+static void put_files_in_trash(struct kv_rocks *k, const struct kv_range *ranges, size_t count)
+{
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(k->db);
+    for (int i = 0; i < rocksdb_livefiles_count(files); i++) {
+        struct bytes first, last;
+        first.data = rocksdb_livefiles_smallestkey(files, i, &first.size);
+        last.data = rocksdb_livefiles_largestkey(files, i, &last.size);
+        bool is_within = false;
+        for (size_t r = 0; r < count && !is_within; r++)
+            is_within = bytes_compare(ranges[r].from, first) < 0 &&
+                        bytes_compare(last, ranges[r].to) < 0;
+        if (is_within && rocksdb_livefiles_level(files, i) > 0)
+            trash_put(k->trash, k->path, rocksdb_livefiles_name(files, i) + strlen("/"));
+    }
+    rocksdb_livefiles_destroy(files);
+}
+
+static enum status rocks_give_back(struct kv *kv, const struct kv_range *ranges, size_t count,
+                                   enum kv_pace pace, struct error *e)
+{
+    struct kv_rocks *k = rocks_of(kv);
+    CHECK(k->trash != NULL);
+    if (pace == KV_GENTLY)
+        put_files_in_trash(k, ranges, count);
+    enum status status = STATUS_OK;
+    for (size_t i = 0; i < count; i++) {
+        const enum status dropped = drop_files_in(k, ranges[i], e);
+        status = dropped == STATUS_OK ? status : dropped;
+    }
+    trash_empty(k->trash);
+    return status;
 }
 
 /* ---- the rest ---- */

@@ -10,6 +10,7 @@
 #include "kv/disk.h"
 #include "kv/kv_backend.h"
 #include "kv/kv_rocks_starts.h"
+#include "kv/trash.h"
 #include "kv/wal_fill.h"
 
 struct kv_rocks {
@@ -26,6 +27,7 @@ struct kv_rocks {
     rocksdb_writeoptions_t *write_options;
     rocksdb_writebatch_t *batch;
     struct wal_fill fill; /* with WAL only */
+    struct trash *trash;  /* of a state that can be written */
     struct rocks_starts starts;
     atomic_uint iterators;
     atomic_uint successes;                  /* batches and ingests */

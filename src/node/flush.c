@@ -71,13 +71,13 @@ static struct kv_stats stats_of(struct kv *kv)
 }
 
 /* Ranges are those of the graveyard: numbers that nobody uses any more. */
-static void give_back(struct kv *kv, const struct kv_ingest *ingest)
+static void give_back(const struct flush *f, const struct kv_ingest *ingest)
 {
     struct error e;
-    for (size_t i = 0; i < ingest->range_count; i++)
-        if (kv_give_back(kv, ingest->ranges[i], &e) != STATUS_OK)
-            log_warn("flush", "disk space of deleted rows is not given back yet", "error=\"%s\"",
-                     e.text);
+    const enum kv_pace pace = f->is_short_of_space ? KV_AT_ONCE : KV_GENTLY;
+    if (kv_give_back(f->kv, ingest->ranges, ingest->range_count, pace, &e) != STATUS_OK)
+        log_warn("flush", "disk space of deleted rows is not given back yet", "error=\"%s\"",
+                 e.text);
 }
 
 static void work(struct job *job)
@@ -89,7 +89,7 @@ static void work(struct job *job)
     ingest.ranges = cache_cut_ranges(f->cut, &ingest.range_count);
     f->status = kv_ingest(f->kv, &ingest, &f->error);
     if (f->status == STATUS_OK)
-        give_back(f->kv, &ingest);
+        give_back(f, &ingest);
     const struct kv_stats stats = stats_of(f->kv);
     f->state_bytes = stats.disk_bytes;
     f->state_rows = stats.rows_estimate;
@@ -136,6 +136,7 @@ static void start(struct shard *s)
         .index = s->applied_index,
         .term = s->applied_term,
         .started_us = s->now_us,
+        .is_short_of_space = s->space_own != SPACE_PLENTY,
     };
     s->flushed_us = s->now_us;
     s->log_bytes = 0;

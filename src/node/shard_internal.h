@@ -40,6 +40,7 @@ struct flush {
     struct kv *kv;
     struct cache_cut *cut; /* NULL: none runs */
     uint64_t index, term, started_us, state_bytes; /* the last: of the files behind it */
+    bool is_short_of_space; /* when it began */
     uint64_t free_bytes; /* of the disk after it; UINT64_MAX: not watched */
     uint64_t tombstones; /* that it wrote */
     uint64_t state_rows; /* after it; an estimate */

@@ -280,9 +280,9 @@ class Node:
         self.founder = False
 
     def tables(self):
-        """The state's files with their sizes."""
+        """The state's files with their sizes; the dead ones too that still take space."""
         sizes = {}
-        for path in glob.glob(self.home + "/state/*/*.sst"):
+        for path in glob.glob(self.home + "/state/*/*.sst") + glob.glob(self.home + "/state/*/ingest/trash/*.sst"):
             with contextlib.suppress(FileNotFoundError):
                 sizes[path] = os.path.getsize(path)
         return sizes
