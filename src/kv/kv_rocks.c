@@ -144,8 +144,8 @@ static enum status look_for_database(struct disk *d, const struct kv_options *op
     return status;
 }
 
-/* Without what an earlier life left there: the files of an unfinished ingest, the trash. */
-static enum status make_ingest_dir(struct disk *d, struct kv_rocks *k, struct error *e)
+/* What an ingest left behind that did not come to its end. */
+static enum status sweep_ingest_dir(struct disk *d, const struct kv_rocks *k, struct error *e)
 {
     char path[DISK_PATH_MAX];
     enum status status = disk_join(path, k->path, INGEST_DIR, e);
@@ -153,11 +153,18 @@ static enum status make_ingest_dir(struct disk *d, struct kv_rocks *k, struct er
         status = disk_remove(d, path, e);
     if (status == STATUS_OK)
         status = disk_make_dir(d, path, e);
-    if (status == STATUS_OK)
-        status = disk_join(path, k->path, TRASH_DIR, e);
-    if (status == STATUS_OK)
-        k->trash = trash_new(d, path);
     return status;
+}
+
+/* What an earlier life left there goes at once: opening may need the room. */
+static enum status open_trash(struct disk *d, struct kv_rocks *k, struct error *e)
+{
+    char path[DISK_PATH_MAX];
+    const enum status status = disk_join(path, k->path, TRASH_DIR, e);
+    if (status != STATUS_OK)
+        return status;
+    k->trash = trash_new(d, path);
+    return disk_remove(d, path, e);
 }
 
 /* The distribution's RocksDB ends the process by an assertion where the files that it makes at its
@@ -230,12 +237,14 @@ enum status kv_rocks_open(struct disk *d, const struct kv_options *options, stru
     snprintf(k->path, sizeof(k->path), "%s", options->path);
     make_options(k, options);
     status = look_for_damage(k, e);
+    if (status == STATUS_OK && !k->wal && !k->read_only)
+        status = open_trash(d, k, e);
     if (status == STATUS_OK && !k->read_only)
         status = look_for_room(d, k, e);
     if (status == STATUS_OK)
         status = open_database(k, e);
     if (status == STATUS_OK && !k->wal && !k->read_only)
-        status = make_ingest_dir(d, k, e);
+        status = sweep_ingest_dir(d, k, e);
     if (status != STATUS_OK) {
         rocks_free(k);
         return status;

@@ -14,7 +14,8 @@ libkv_a_SOURCES = \
 	%D%/segment.h %D%/segment.c %D%/backup_set.h %D%/backup_set.c %D%/backup_write.c
 
 KV_TESTS = tests/unit/test_kv tests/unit/test_kv_rocks tests/unit/test_log_store \
-	tests/unit/test_state_store tests/unit/test_backup tests/unit/test_kv_damage
+	tests/unit/test_state_store tests/unit/test_backup tests/unit/test_kv_damage \
+	tests/unit/test_trash
 KV_TEST_LIBS = libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
 check_PROGRAMS += $(KV_TESTS)
 
@@ -41,6 +42,10 @@ tests_unit_test_kv_rocks_LDADD = $(KV_TEST_LIBS)
 tests_unit_test_kv_damage_SOURCES = tests/unit/test_kv_damage.c tests/unit/kv_place.h
 tests_unit_test_kv_damage_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_kv_damage_LDADD = $(KV_TEST_LIBS)
+
+tests_unit_test_trash_SOURCES = tests/unit/test_trash.c tests/unit/kv_place.h
+tests_unit_test_trash_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_trash_LDADD = $(KV_TEST_LIBS)
 
 # Not part of "make all" or "make check": make utils/bench/log_bench utils/bench/load
 EXTRA_PROGRAMS = utils/bench/log_bench utils/bench/load utils/bench/floor utils/bench/connect

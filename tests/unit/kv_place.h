@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "kv/disk.h"
 #include "kv/kv_mem.h"
@@ -46,6 +47,19 @@ static inline const char *place_path(const struct place *p, const char *name)
     next = (next + 1) % 4;
     assert_int_equal(disk_join(paths[next], p->dir, name, NULL), STATUS_OK);
     return paths[next];
+}
+
+/* Until the directory has these names, as disk_list() gives them. */
+static inline void await_names(const struct place *place, const char *dir, struct bytes wanted)
+{
+    struct buf names = {0};
+    for (int i = 0; i == 0 || !bytes_equal(buf_bytes(&names), wanted); i++) {
+        assert_true(i < 3000);
+        usleep(10000);
+        buf_clear(&names);
+        assert_int_equal(disk_list(place->disk, place_path(place, dir), &names, NULL), STATUS_OK);
+    }
+    buf_clear(&names);
 }
 
 /* test(kind), once for each kind of place, as rows for cmocka. */

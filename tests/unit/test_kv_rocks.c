@@ -16,7 +16,6 @@
 #include "base/prng.h"
 #include "kv/kv.h"
 #include "kv/log_store.h"
-#include "kv/trash.h"
 #include "kv_place.h"
 
 static enum status open_log(const struct place *place, struct log_store **store,
@@ -459,18 +458,6 @@ static uint64_t disk_bytes(struct kv *kv)
     return stats.disk_bytes;
 }
 
-static void await_names(const struct place *place, const char *dir, struct bytes wanted)
-{
-    struct buf names = {0};
-    for (int i = 0; i == 0 || !bytes_equal(buf_bytes(&names), wanted); i++) {
-        assert_true(i < 3000);
-        usleep(10000);
-        buf_clear(&names);
-        MUST(disk_list(place->disk, place_path(place, dir), &names, error));
-    }
-    buf_clear(&names);
-}
-
 /* Three files, a range from the middle of the first to the middle of the last. */
 static void give_a_range_back(enum kv_pace pace)
 {
@@ -517,50 +504,6 @@ static void a_deleted_range_gives_its_files_back_and_no_row_comes_back(void **st
     (void)state;
     give_a_range_back(KV_AT_ONCE);
     give_a_range_back(KV_GENTLY);
-}
-
-static void the_trash_removes_a_file_once_it_has_no_other_name(void **state)
-{
-    (void)state;
-    struct place place;
-    place_open(&place, PLACE_REAL, 1);
-    struct trash *trash = trash_new(place.disk, place_path(&place, "trash"));
-    for (int round = 0; round < 2; round++) {
-        MUST(disk_replace(place.disk, place_path(&place, "1 held"), BYTES("rows"), error));
-        MUST(disk_replace(place.disk, place_path(&place, "2 dead"), BYTES("rows"), error));
-        trash_put(trash, place.dir, "1 held");
-        trash_put(trash, place.dir, "2 dead");
-        trash_put(trash, place.dir, "3 gone already");
-        assert_int_equal(unlink(place_path(&place, "2 dead")), 0);
-        trash_empty(trash);
-        await_names(&place, "trash", BYTES("1 held\0"));
-        assert_int_equal(unlink(place_path(&place, "1 held")), 0);
-        await_names(&place, "trash", BYTES_NONE);
-    }
-    MUST(disk_replace(place.disk, place_path(&place, "held"), BYTES("rows"), error));
-    trash_put(trash, place.dir, "held");
-    trash_empty(trash);
-    trash_free(trash); /* does not wait for it */
-    await_names(&place, "trash", BYTES("held\0"));
-    place_close(&place);
-}
-
-static void what_an_earlier_life_left_in_the_trash_goes_at_the_start(void **state)
-{
-    (void)state;
-    struct place place;
-    struct kv *kv;
-    place_open(&place, PLACE_REAL, 1);
-    struct kv_options options = {.path = place_path(&place, "db"), .create_if_missing = true};
-    MUST(kv_open(place.disk, &options, &kv, error));
-    kv_close(kv);
-    MUST(disk_make_dir(place.disk, place_path(&place, "db/ingest/trash"), error));
-    MUST(disk_replace(place.disk, place_path(&place, "db/ingest/trash/9.sst"), BYTES("x"), error));
-    options.path = place_path(&place, "db");
-    MUST(kv_open(place.disk, &options, &kv, error));
-    assert_int_not_equal(access(place_path(&place, "db/ingest/trash/9.sst"), F_OK), 0);
-    kv_close(kv);
-    place_close(&place);
 }
 
 #define LOG_ENTRIES ((uint64_t)32 * 64)
@@ -846,8 +789,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered),
         cmocka_unit_test(dead_files_of_the_state_go_with_the_next_ingest),
         cmocka_unit_test(a_deleted_range_gives_its_files_back_and_no_row_comes_back),
-        cmocka_unit_test(the_trash_removes_a_file_once_it_has_no_other_name),
-        cmocka_unit_test(what_an_earlier_life_left_in_the_trash_goes_at_the_start),
         cmocka_unit_test(a_log_at_rest_gives_back_what_a_busy_one_leaves),
         cmocka_unit_test(what_stays_is_there_wherever_the_log_is_cut),
         cmocka_unit_test(space_is_given_back_only_where_there_is_room_for_what_stays),
