@@ -38,7 +38,7 @@ tests_sim_replay_LDADD = libnode.a libraft.a libbase.a
 
 dist_check_SCRIPTS += %D%/check-sim
 check-sim: tests/sim/simulate
-	SEEDS='$(SEEDS)' $(srcdir)/tests/sim/check-sim
+	SEEDS='$(SEEDS)' $(srcdir)/tests/sim/check-sim --all
 .PHONY: check-sim
 
 # Breaks one rule at a time and shows that some test notices: some minutes.
