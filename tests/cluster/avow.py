@@ -114,6 +114,11 @@ def is_sanitized():
         return re.search(rb"__[at]san_init", f.read()) is not None
 
 
+def patience(seconds):
+    """For a wait that gives up on bulk work; not for a time that is judged."""
+    return seconds * 10 if is_sanitized() else seconds
+
+
 def run(*command):
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
 

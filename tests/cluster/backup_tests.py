@@ -6,7 +6,7 @@ import subprocess
 import threading
 import time
 
-from avow import Client, Cluster, ReplyError
+from avow import Client, Cluster, ReplyError, patience
 from disk_tests import SmallDisk, needs_mounts
 
 CHECK = os.environ.get("AVOW_CHECK", "./avow-check")
@@ -377,7 +377,7 @@ def an_archive_that_cannot_be_written_is_told():
         # For so long that the log is cut all the same: the gap is told, by the next life too.
         shutil.move(archive, archive + ".away")
         open(archive, "w").close()
-        end = time.monotonic() + 60
+        end = time.monotonic() + patience(60)
         while node.info("raft")["raft_archive_gaps"] == "0":
             assert time.monotonic() < end, node.info("raft")
             fill(node, "lost", 4000)

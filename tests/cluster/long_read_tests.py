@@ -3,7 +3,7 @@ import glob
 import socket
 import time
 
-from avow import Client, Cluster, Node
+from avow import Client, Cluster, Node, patience
 
 COUNT = 20000
 FILL = """for i = 1, ARGV[1] do
@@ -89,8 +89,8 @@ def a_walk_that_nobody_waits_for_ends() -> None:
     with Cluster(1, namespaces=False) as cluster:
         cluster.form()
         node = cluster.nodes[0]
-        node.call("EVAL", "for i = 1, ARGV[1] do redis.call('SET', ARGV[2] .. i, i) end", 0, COUNT, "a" * 3000)
-        node.call("SAVE")
+        node.call("EVAL", "for i = 1, ARGV[1] do redis.call('SET', ARGV[2] .. i, i) end", 0, COUNT, "a" * 3000, timeout=patience(30))
+        node.call("SAVE", timeout=patience(30))
 
         def walking(*words: object) -> Client:
             client, before, end = Client(node.address), worker_ns(node), time.monotonic() + 30
