@@ -128,13 +128,14 @@ void trash_free(struct trash *t)
     free(t);
 }
 
+/* Not disk_make_dir() and disk_link(): they sync, and nothing here has to outlive a crash. */
 void trash_put(struct trash *t, const char *dir, const char *name)
 {
     char from[DISK_PATH_MAX], to[DISK_PATH_MAX];
     struct error e;
     if (disk_join(from, dir, name, &e) == STATUS_OK &&
         disk_join(to, t->dir, name, &e) == STATUS_OK &&
-        (mkdir(t->dir, 0700) == 0 || errno == EEXIST) && link(from, to) == 0)
+        (mkdir(t->dir, 0750) == 0 || errno == EEXIST) && link(from, to) == 0)
         t->has_new = true;
 }
 

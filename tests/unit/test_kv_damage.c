@@ -278,9 +278,12 @@ static void a_disk_without_room_for_its_opening_is_said_so(void **state)
     struct error e;
     place_open(&place, PLACE_REAL, 1);
     kv_close(open_state(&place, false, &e));
+    MUST(disk_make_dir(place.disk, place_path(&place, "db/ingest/trash"), error));
     bad.free_bytes = 100 << 10;
     assert_null(open_state(&place, false, &e));
     bad.free_bytes = 0;
+    /* The trash goes before the look: it may hold what is missing. */
+    assert_int_not_equal(access(place_path(&place, "db/ingest/trash"), F_OK), 0);
     assert_int_equal(e.status, STATUS_NO_SPACE);
     assert_non_null(strstr(e.text, "the disk is full: 102400 bytes are free"));
     kv_close(open_state(&place, false, &e));
