@@ -18,6 +18,7 @@ RUN_BY = {
     "avow-import": "tests/cluster/import_tests.py",
     "kubectl": "tests/ship/check-kubernetes",  # the file that it is given; there is no Kubernetes here
     "utils/bench/big": ".ci/run",
+    "utils/bench/compare": ".ci/run",
     "utils/bench/run": ".ci/run",
     "utils/test.sh": ".ci/run",
 }
@@ -46,6 +47,7 @@ def every_command_of_the_manual_is_run() -> None:
             assert mark.startswith("<!-- run: "), "%s: a block (%s) without a marker behind: %s" % (page, kind, mark)
         for program in re.findall(r"\n\n    (?:\$ )?(\S+)", re.sub(r"(?ms)^```.*?^```", "", text)):
             if PROGRAM.match(program):
+                assert program in RUN_BY, "%s: no test runs %s" % (page, program)
                 assert os.path.exists(os.path.join(TOP, RUN_BY[program])), "%s: %s" % (page, program)
 
 
