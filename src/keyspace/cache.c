@@ -12,6 +12,7 @@
 #define SWEEP_PER_TURN 128  /* for void rows alone, */
 #define GONE_SHARE 4        /* this part of the table's rows is deleted: the hand takes them out */
 #define MERGE_PER_TURN 128  /* or given back, when most of the rows have gone */
+#define HAND_AHEAD 3        /* buckets whose rows the memory brings meanwhile */
 #define EVICT_PER_TURN_MAX (16 * EVICT_PER_TURN) /* when memory runs away */
 
 static void set_epoch(struct row *row, uint64_t epoch)
@@ -469,6 +470,8 @@ void cache_sweep_gone_rows(struct cache *c)
 static void evict_bucket(struct cache *c, bool is_short)
 {
     const bool is_sweeping = sweeps_gone_rows(c);
+    if (c->hand + HAND_AHEAD < table_bucket_count(&c->table))
+        table_ask_bucket(&c->table, c->hand + HAND_AHEAD);
     for (size_t place = table_bucket_size(&c->table, c->hand); place-- > 0;) {
         struct row *row = row_of(table_at(&c->table, c->hand, place));
         const bool is_gone = is_sweeping && row->is_absent && !cache_is_image(row);

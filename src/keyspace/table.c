@@ -159,12 +159,24 @@ void table_ask(const struct table *t, uint32_t hash)
     __builtin_prefetch(bucket_at(t, table_bucket(t, hash)));
 }
 
+/* By the tag alone one of 50 keys that are not there would seem to be. */
 struct table_node *table_guess(const struct table *t, uint32_t hash)
 {
     const struct table_bucket *b = bucket_at(t, table_bucket(t, hash));
-    const uint64_t found = candidates(b, hash);
-    const size_t i = found == 0 ? 0 : (size_t)__builtin_ctzll(found) / 8;
-    return found == 0 || b->tags[i] == 0 ? NULL : table_node(&b->slots[i]);
+    for (uint64_t found = candidates(b, hash); found != 0; found &= found - 1) {
+        const size_t i = (size_t)__builtin_ctzll(found) / 8;
+        if (b->tags[i] == tag_of(hash) &&
+            b->slots[i].bits >> TABLE_ADDRESS_BITS == (uint16_t)(hash >> HASH_KEPT_FROM))
+            return table_node(&b->slots[i]);
+    }
+    return NULL;
+}
+
+void table_ask_bucket(const struct table *t, size_t bucket)
+{
+    const struct table_bucket *b = bucket_at(t, bucket);
+    for (size_t i = 0; i < TABLE_SLOTS; i++) /* also a bucket behind it */
+        __builtin_prefetch(table_node(&b->slots[i]));
 }
 
 void table_ask_item(const struct table *t, uint32_t hash)

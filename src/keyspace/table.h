@@ -90,6 +90,8 @@ void table_set_note(struct table *t, size_t bucket, unsigned note);
  * table_find() comes to one after the other. First the buckets of all, then the items in them. */
 void table_ask(const struct table *t, uint32_t hash);
 void table_ask_item(const struct table *t, uint32_t hash);
+/* The first lines of its items, before a walk comes to them. */
+void table_ask_bucket(const struct table *t, size_t bucket);
 /* Key and value lie in the next lines: they come together with the first, not after it. */
 static inline void node_ask(const struct table_node *n)
 {

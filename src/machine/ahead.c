@@ -25,7 +25,7 @@ struct asked {
     } elements[AHEAD_KEYS];
     uint8_t requests[AHEAD_KEYS]; /* whose, from 0 */
     uint32_t count;
-    uint32_t missing; /* a bit for each request: rows of it are not in memory, most likely */
+    uint32_t missing; /* a bit for each request: rows of it may be missing from memory */
 };
 _Static_assert(AHEAD_REQUESTS <= 32, "a bit for each");
 
@@ -64,14 +64,19 @@ static void ask_for_keys(struct machine *m, const struct request *r, uint32_t nu
     const struct command *command = find_keys(m, r, &keys);
     if (command == NULL)
         return;
+    const struct element element = element_of(command, r);
+    const uint32_t before = asked->count;
     for (size_t i = 0; i < keys.count && asked->count < AHEAD_KEYS; i++) {
         const struct bytes name = r->args[keys.keys[i].position];
         if (name.size > AHEAD_NAME_MAX)
             continue;
-        asked->elements[asked->count] = element_of(command, r);
+        asked->elements[asked->count] = element;
         asked->requests[asked->count] = (uint8_t)number;
         asked->rows[asked->count++] = keyspace_ask(m->keyspace, r->db, name);
     }
+    const bool are_all = asked->count - before == keys.count && element.name.size <= AHEAD_NAME_MAX;
+    if (!are_all && !cache_has_all(keyspace_cache(m->keyspace)))
+        asked->missing |= (uint32_t)1 << number;
 }
 
 static void note_missing(const struct cache *cache, struct asked *asked, uint32_t i, uint32_t row)
@@ -161,7 +166,15 @@ void machine_tell_entry_missing(struct machine *m, struct bytes payload,
     struct error e;
     if (entry_decode(payload, &head, &reader, &e) != STATUS_OK)
         return; /* machine_apply() will say what is wrong */
-    for (uint32_t i = 0; i < head.count && request_decode(&reader, &m->arena, &r); i++)
-        tell_missing(m, &r, missing);
+    uint32_t asked = 0, seem_missing = 0;
+    for (uint32_t i = 0; i < head.count; i++, seem_missing >>= 1) {
+        if (i == asked)
+            asked += machine_look_ahead(m, bytes_of(reader.next, reader_left(&reader)),
+                                        &seem_missing);
+        if (!request_decode(&reader, &m->arena, &r))
+            break;
+        if (seem_missing & 1)
+            tell_missing(m, &r, missing);
+    }
     arena_reset(&m->arena);
 }

@@ -96,7 +96,7 @@ enum read_result machine_read(struct machine *m, struct read_run *run);
 
 /* Before the first of several encoded requests is applied or read: asks for the keys of the next
  * ones (ahead.c), and returns for how many, 1 to 32. A hint; it changes nothing. *missing: a bit
- * for each of them, from the lowest on, whose rows are most likely in the store alone. */
+ * for each of them, from the lowest on, whose rows may be in the store alone. */
 uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *missing);
 /* Those rows, as far as one can see before the request runs. */
 void machine_tell_missing(struct machine *m, const struct request *r,
