@@ -1,7 +1,9 @@
 /* clock.c -- the machine's clocks. */
 
+#define _GNU_SOURCE /* RUSAGE_THREAD */
 #include "base/clock.h"
 
+#include <sys/resource.h>
 #include <time.h>
 
 #include "base/panic.h"
@@ -32,4 +34,12 @@ uint64_t clock_boot_us(void)
 uint64_t clock_thread_us(void)
 {
     return now_us(CLOCK_THREAD_CPUTIME_ID);
+}
+
+uint64_t clock_thread_sleeps(void)
+{
+    struct rusage usage;
+    const int outcome = getrusage(RUSAGE_THREAD, &usage);
+    CHECK(outcome == 0);
+    return (uint64_t)usage.ru_nvcsw;
 }

@@ -11,5 +11,7 @@ uint64_t clock_wall_us(void);
 uint64_t clock_boot_us(void);  /* CLOCK_BOOTTIME: monotonic, goes on while the machine sleeps */
 /* Processor time of the calling thread. */
 uint64_t clock_thread_us(void);
+/* How often the calling thread has slept, as for a disk. To wait for a processor is no sleep. */
+uint64_t clock_thread_sleeps(void);
 
 #endif

@@ -7,8 +7,8 @@
  * decided here but how long the loop waits.
  *
  * A row of a file that is in the system's memory, and one that is not there (filters tell), take
- * less than a thread's wake. So the time of reads is measured, and threads are asked for only while
- * it is that of a disk. */
+ * less than handing it to a thread. So threads are asked for only while reads sleep. Their duration
+ * alone does not tell: readers that compete for processors look as slow as a disk. */
 
 #include "node/shard_internal.h"
 
@@ -23,10 +23,10 @@
 #define IDLE_MAX 256      /* struct fetch that are kept for later */
 #define VALUE_KEPT_BYTES ((size_t)16 << 10)
 
-#define SLOW_US 40 /* reads take so much on average: from the disk, */
-#define FAST_US 20 /* and so little: from memory */
+#define SLOW_US 20 /* reads sleep for so long on average: threads, */
+#define FAST_US 5  /* and so briefly: none */
 #define TIME_MAX_US 400 /* more says no more, but that others had the processor */
-#define SMOOTHING 8
+#define SMOOTHING 16
 #define SAMPLE 8 /* while reads are fast, one of so many is measured */
 
 struct fetch {
@@ -35,17 +35,34 @@ struct fetch {
     struct shard *shard;
     struct kv *kv;
     struct buf key, value;
-    uint64_t store_version, took_us;
+    uint64_t store_version, slept_us;
     enum status status;
     uint32_t *rows;      /* counts what its entry or its reads wait for */
     struct batch *reads; /* NULL: an entry does */
 };
 
-/* --- how long reads take ---------------------------------------------------------------------- */
+/* --- how long reads sleep --------------------------------------------------------------------- */
 
-static void note_time(struct fetches *f, uint64_t took_us)
+static uint64_t sleeps(const struct shard_options *o)
 {
-    const uint64_t time_ns = MIN(took_us, TIME_MAX_US) * 1000;
+    return o->thread_sleeps == NULL ? 0 : o->thread_sleeps();
+}
+
+/* slept_us: all of its time, if it slept at all. */
+static enum status timed_get(const struct shard_options *o, struct kv *kv, struct bytes key,
+                             struct buf *value, uint64_t *slept_us)
+{
+    struct error e;
+    const uint64_t before = sleeps(o), began_us = o->clock.boot_us(o->clock.context);
+    const enum status status = kv_get(kv, key, value, &e);
+    const uint64_t took_us = o->clock.boot_us(o->clock.context) - began_us;
+    *slept_us = took_us > FAST_US && sleeps(o) != before ? took_us : 0;
+    return status;
+}
+
+static void note_time(struct fetches *f, uint64_t slept_us)
+{
+    const uint64_t time_ns = MIN(slept_us, TIME_MAX_US) * 1000;
     f->read_ns = (f->read_ns * (SMOOTHING - 1) + time_ns) / SMOOTHING;
     if (f->read_ns > SLOW_US * 1000)
         f->is_slow = true;
@@ -64,11 +81,7 @@ static bool uses_threads(const struct shard *s, bool is_lone)
 static void work(struct job *job)
 {
     struct fetch *f = container_of(job, struct fetch, job);
-    const struct clock_port *clock = &f->shard->o.clock;
-    struct error e;
-    const uint64_t began_us = clock->boot_us(clock->context);
-    f->status = kv_get(f->kv, buf_bytes(&f->key), &f->value, &e);
-    f->took_us = clock->boot_us(clock->context) - began_us;
+    f->status = timed_get(&f->shard->o, f->kv, buf_bytes(&f->key), &f->value, &f->slept_us);
 }
 
 static void fetch_free(struct fetch *f)
@@ -109,7 +122,7 @@ static void done(struct job *job)
     struct shard *s = f->shard;
     struct batch *reads = f->reads;
     uint32_t *rows = f->rows;
-    note_time(&s->fetches, f->took_us);
+    note_time(&s->fetches, f->slept_us);
     take(s, buf_bytes(&f->key), &f->value, f->status, f->store_version);
     become_idle(&s->fetches, f);
     CHECK(*rows > 0);
@@ -141,11 +154,9 @@ struct search {
 
 static void read_here(struct shard *s, struct kv *kv, struct bytes key)
 {
-    struct error e;
-    const struct clock_port *clock = &s->o.clock;
-    const uint64_t began_us = clock->boot_us(clock->context);
-    const enum status status = kv_get(kv, key, &s->fetches.value, &e);
-    note_time(&s->fetches, clock->boot_us(clock->context) - began_us);
+    uint64_t slept_us;
+    const enum status status = timed_get(&s->o, kv, key, &s->fetches.value, &slept_us);
+    note_time(&s->fetches, slept_us);
     take(s, key, &s->fetches.value, status, cache_store_version(s->cache));
 }
 

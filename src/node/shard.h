@@ -77,6 +77,7 @@ struct shard_options {
     struct mailbox *inbox;         /* struct shard_mail */
     struct mailbox *outbox;        /* struct consensus_mail: the consensus half's */
     struct clock_port clock;
+    uint64_t (*thread_sleeps)(void); /* as clock_thread_sleeps(); NULL: no thread ever does */
     struct workers_port workers;
     const struct shard_host *host;
     void *context;

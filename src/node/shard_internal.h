@@ -27,7 +27,7 @@ struct fetches {
     struct queue busy, idle;
     uint32_t busy_count, idle_count, skipped;
     struct buf value;
-    uint64_t read_ns; /* that a read of the store takes, smoothed */
+    uint64_t read_ns; /* that a read of the store sleeps, smoothed */
     bool is_slow;     /* as a disk is */
     uint64_t count;
 };

@@ -267,6 +267,7 @@ static enum status open_shard(struct node *n, struct error *e)
         .inbox = n->to_shard,
         .outbox = n->to_consensus,
         .clock = n->clock,
+        .thread_sleeps = clock_thread_sleeps,
         .workers = workers_client_port(n->data_work),
         .host = n->options.host,
         .context = n->options.context,

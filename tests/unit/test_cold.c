@@ -158,6 +158,114 @@ static void an_element_of_a_large_object_is_fetched_behind_its_key(void **state)
     end(&w, r, 2);
 }
 
+static void fetch_all(struct sw_world *w)
+{
+    while (w->fetch_count > 0)
+        sw_fetch(w, 0);
+    turns(w);
+}
+
+/* What is taken for present by a part of its hash would be read by the data loop. */
+static void each_cold_row_among_others_is_fetched(void **state)
+{
+    (void)state;
+    enum { ROUNDS = 10, KEYS = 100 };
+    struct sw_world w;
+    struct sw_request r[KEYS];
+    char text[64];
+    begin(&w);
+    sw_write(&w, NULL, "SET a 4");
+    turns(&w);
+    fetch_all(&w);
+    for (int round = 0; round < ROUNDS; round++) {
+        for (int i = 0; i < KEYS; i++) {
+            sprintf(text, "SET written:%d:%d v", round, i);
+            sw_write(&w, NULL, i % 3 == 0 ? "SET a 5" : "INCR a");
+            sw_write(&w, NULL, text);
+        }
+        turns(&w);
+        assert_int_equal(w.fetch_count, KEYS);
+        fetch_all(&w);
+        for (int i = 0; i < KEYS; i++) {
+            r[i] = (struct sw_request){.slot.owner = &r[i]};
+            sprintf(text, "GET read:%d:%d", round, i);
+            sw_read(&w, &r[i], text);
+        }
+        turns(&w);
+        assert_int_equal(w.fetch_count, KEYS);
+        fetch_all(&w);
+        for (int i = 0; i < KEYS; i++) {
+            assert_string_equal(sw_reply(&r[i]), "$-1\r\n");
+            sw_request_clear(&r[i]);
+        }
+    }
+    end(&w, NULL, 0);
+}
+
+static void a_key_with_a_long_name_is_fetched_too(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "y"}};
+    char text[1100];
+    begin(&w);
+    sprintf(text, "GET %01000d", 1);
+    sw_read(&w, &r[0], text);
+    sprintf(text, "INCR %01000d", 2);
+    sw_write(&w, &r[1], text);
+    turns(&w);
+    assert_int_equal(w.fetch_count, 2);
+    fetch_all(&w);
+    assert_string_equal(sw_reply(&r[0]), "$-1\r\n");
+    assert_string_equal(sw_reply(&r[1]), ":1\r\n");
+    end(&w, r, 2);
+}
+
+static bool reads_sleep;
+
+static uint64_t thread_sleeps(void)
+{
+    static uint64_t count;
+    return count += reads_sleep;
+}
+
+/* How many of the rows of the last of many entries went to threads. */
+static uint32_t fetched_in_the_end(struct sw_world *w)
+{
+    static int key;
+    char text[64];
+    uint32_t fetched = 0;
+    for (int round = 0; round < 20; round++) {
+        for (int i = 0; i < 10; i++) {
+            sprintf(text, "SET key:%d v", key++);
+            sw_write(w, NULL, text);
+        }
+        turns(w);
+        fetched = w->fetch_count;
+        fetch_all(w);
+    }
+    return fetched;
+}
+
+/* Every read takes 100 us: on a busy processor, then on a disk, then as before. */
+static void threads_read_only_while_reads_sleep(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    w.options.always_fetch = false;
+    w.options.thread_sleeps = thread_sleeps;
+    sw_crash(&w, KV_MEM_POWER_LOSS);
+    sw_settle(&w);
+    w.look_us = 100;
+    assert_int_equal(fetched_in_the_end(&w), 0);
+    reads_sleep = true;
+    assert_int_equal(fetched_in_the_end(&w), 10);
+    reads_sleep = false;
+    assert_int_equal(fetched_in_the_end(&w), 0);
+    end(&w, NULL, 0);
+}
+
 static void who_left_while_his_row_was_read_is_not_answered(void **state)
 {
     (void)state;
@@ -258,6 +366,9 @@ int main(void)
         cmocka_unit_test(reads_of_one_connection_stay_in_their_order),
         cmocka_unit_test(a_row_that_changes_while_it_is_read_is_the_new_one),
         cmocka_unit_test(an_element_of_a_large_object_is_fetched_behind_its_key),
+        cmocka_unit_test(each_cold_row_among_others_is_fetched),
+        cmocka_unit_test(a_key_with_a_long_name_is_fetched_too),
+        cmocka_unit_test(threads_read_only_while_reads_sleep),
         cmocka_unit_test(who_left_while_his_row_was_read_is_not_answered),
         cmocka_unit_test(a_long_read_sees_its_moment_while_others_go_on),
         cmocka_unit_test(a_long_read_that_was_left_holds_nobody),
