@@ -27,7 +27,7 @@
 #define FAST_US 5  /* and so briefly: none */
 #define TIME_MAX_US 400 /* more says no more, but that others had the processor */
 #define SMOOTHING 16
-#define SAMPLE 8 /* while reads are fast, one of so many is measured */
+#define SAMPLE 8 /* one of so many is measured: that takes two calls to the system */
 
 struct fetch {
     struct queue_node node; /* of fetches.busy or .idle */
@@ -36,6 +36,7 @@ struct fetch {
     struct kv *kv;
     struct buf key, value;
     uint64_t store_version, slept_us;
+    bool is_timed;
     enum status status;
     uint32_t *rows;      /* counts what its entry or its reads wait for */
     struct batch *reads; /* NULL: an entry does */
@@ -81,7 +82,10 @@ static bool uses_threads(const struct shard *s, bool is_lone)
 static void work(struct job *job)
 {
     struct fetch *f = container_of(job, struct fetch, job);
-    f->status = timed_get(&f->shard->o, f->kv, buf_bytes(&f->key), &f->value, &f->slept_us);
+    const struct bytes key = buf_bytes(&f->key);
+    struct error e;
+    f->status = f->is_timed ? timed_get(&f->shard->o, f->kv, key, &f->value, &f->slept_us)
+                            : kv_get(f->kv, key, &f->value, &e);
 }
 
 static void fetch_free(struct fetch *f)
@@ -122,7 +126,8 @@ static void done(struct job *job)
     struct shard *s = f->shard;
     struct batch *reads = f->reads;
     uint32_t *rows = f->rows;
-    note_time(&s->fetches, f->slept_us);
+    if (f->is_timed)
+        note_time(&s->fetches, f->slept_us);
     take(s, buf_bytes(&f->key), &f->value, f->status, f->store_version);
     become_idle(&s->fetches, f);
     CHECK(*rows > 0);
@@ -175,7 +180,7 @@ static void fetch_row(void *context, struct bytes key)
     struct fetch *f = take_idle(s);
     queue_push_back(&all->busy, &f->node);
     all->busy_count++;
-    all->count++;
+    f->is_timed = all->count++ % SAMPLE == 0;
     f->kv = kv;
     f->store_version = cache_store_version(s->cache);
     buf_reset(&f->key);

@@ -235,7 +235,7 @@ static uint32_t fetched_in_the_end(struct sw_world *w)
     static int key;
     char text[64];
     uint32_t fetched = 0;
-    for (int round = 0; round < 20; round++) {
+    for (int round = 0; round < 60; round++) {
         for (int i = 0; i < 10; i++) {
             sprintf(text, "SET key:%d v", key++);
             sw_write(w, NULL, text);
