@@ -7,7 +7,8 @@ bin_PROGRAMS = avow-server
 noinst_LIBRARIES =
 noinst_PROGRAMS =
 check_LIBRARIES =
-check_PROGRAMS =
+# The longest test begins first: else it ends alone.
+check_PROGRAMS = tests/unit/test_consensus
 check_SCRIPTS =
 dist_check_SCRIPTS = utils/check-layers utils/check-style utils/check-hazards tests/unit/test_checks
 EXTRA_DIST = \

@@ -37,8 +37,10 @@ noinst_PROGRAMS += tests/unit/command_shell
 tests_unit_command_shell_SOURCES = tests/unit/command_shell.c $(COMMAND_WORLD)
 tests_unit_command_shell_LDADD = $(COMMAND_LIBS)
 
-dist_check_SCRIPTS += redis-tests/check
-EXTRA_DIST += redis-tests/random-commands redis-tests/exchange-dumps redis-tests/random-acl \
+check-replies: tests/unit/command_shell
+	$(srcdir)/redis-tests/check
+.PHONY: check-replies
+EXTRA_DIST += redis-tests/check redis-tests/random-commands redis-tests/exchange-dumps redis-tests/random-acl \
 	redis-tests/compare-docs
 
 COMMAND_TESTS = tests/unit/test_command tests/unit/test_command_replies tests/unit/test_elements \

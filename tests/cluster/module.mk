@@ -9,6 +9,8 @@ check_DATA = tests/cluster/shim_disk.so
 CLEANFILES += tests/cluster/shim_disk.so
 EXTRA_DIST += tests/cluster/shim_disk.c
 
+dist_check_SCRIPTS += tests/cluster/check-manual
+
 # Real processes under faults: root for the scenarios that cut links and fill a disk.
 check-cluster: avow-server avow-check avow-import tests/sim/linear tests/cluster/shim_disk.so
 	python3 $(srcdir)/tests/cluster/run

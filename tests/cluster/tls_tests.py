@@ -8,6 +8,7 @@ import signal
 import socket
 import ssl
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.request
@@ -353,10 +354,13 @@ def a_node_without_good_certificates_does_not_start() -> None:
 
 
 def redis_py_works_without_a_plain_port() -> None:
+    sys.path.append("/usr/lib/python3/dist-packages")  # python3-redis, where another Python than Debian's runs this
     try:
         import redis
     except ImportError:
         raise Skipped("there is no redis-py") from None
+    finally:
+        sys.path.pop()
 
     def scenario(cluster: Cluster, secure: Secure, directory: str) -> None:
         node = secure.node

@@ -22,7 +22,7 @@ tests_sim_simulate_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests
 tests_sim_simulate_LDADD = libsim.a libnode.a libmachine.a libcommand.a libkeyspace.a libraft.a \
 	libresp.a libkv.a libbase.a $(ROCKSDB_LIBS) $(LUA_LIBS) -lm
 
-check_PROGRAMS += tests/sim/scenarios
+noinst_PROGRAMS += tests/sim/scenarios
 tests_sim_scenarios_SOURCES = %D%/scenarios.c $(SIM_SOURCES)
 tests_sim_scenarios_CPPFLAGS = $(tests_sim_simulate_CPPFLAGS)
 tests_sim_scenarios_LDADD = $(tests_sim_simulate_LDADD)
@@ -37,7 +37,7 @@ tests_sim_replay_SOURCES = %D%/replay.c
 tests_sim_replay_LDADD = libnode.a libraft.a libbase.a
 
 dist_check_SCRIPTS += %D%/check-sim
-check-sim: tests/sim/simulate
+check-sim: tests/sim/simulate tests/sim/scenarios
 	SEEDS='$(SEEDS)' $(srcdir)/tests/sim/check-sim --all
 .PHONY: check-sim
 
