@@ -127,6 +127,18 @@ def run_quietly(*command):
     return subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode == 0
 
 
+def redis_py():
+    """The module, from Debian's python3-redis also where another Python than Debian's runs the tests."""
+    sys.path.append("/usr/lib/python3/dist-packages")
+    try:
+        import redis
+    except ImportError:
+        raise Skipped("python3-redis is not there") from None
+    finally:
+        sys.path.pop()
+    return redis
+
+
 def can_use_namespaces():
     name = "%s%dp" % (PREFIX, os.getpid())
     if os.geteuid() != 0 or shutil.which("ip") is None or not run_quietly("ip", "netns", "add", name):

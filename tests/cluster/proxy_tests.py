@@ -6,7 +6,7 @@ import subprocess
 import time
 from typing import Any
 
-from avow import Client, Cluster, Node, ReplyError, Skipped, free_ports
+from avow import Client, Cluster, Node, ReplyError, Skipped, free_ports, redis_py
 from manual_tests import blocks
 
 EXAMPLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../contrib/haproxy.cfg")
@@ -88,10 +88,7 @@ def clients_of_a_proxy_outlive_nodes() -> None:
 
 def a_list_of_nodes_finds_one_that_is_ready() -> None:
     """The example of docs/CLIENTS.md, as it stands there."""
-    try:
-        import redis
-    except ImportError:
-        raise Skipped("python3-redis is not there") from None
+    redis = redis_py()
     code = blocks()["connect"]
     with Cluster(3, namespaces=False) as cluster:
         cluster.form()

@@ -8,13 +8,12 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import time
 import urllib.request
 from collections.abc import Callable
 
-from avow import SERVER, Client, Cluster, Node, Skipped, free_ports, make_certificates, fresh_seed
+from avow import SERVER, Client, Cluster, Node, free_ports, make_certificates, fresh_seed, redis_py
 from follow_tests import is_connected, wait_until
 from import_tests import IMPORT, Source, check_same, fill, run_import, sources
 from workload import Load
@@ -354,13 +353,7 @@ def a_node_without_good_certificates_does_not_start() -> None:
 
 
 def redis_py_works_without_a_plain_port() -> None:
-    sys.path.append("/usr/lib/python3/dist-packages")  # python3-redis, where another Python than Debian's runs this
-    try:
-        import redis
-    except ImportError:
-        raise Skipped("there is no redis-py") from None
-    finally:
-        sys.path.pop()
+    redis = redis_py()
 
     def scenario(cluster: Cluster, secure: Secure, directory: str) -> None:
         node = secure.node
