@@ -53,11 +53,12 @@ static inline const char *place_path(const struct place *p, const char *name)
 static inline void await_names(const struct place *place, const char *dir, struct bytes wanted)
 {
     struct buf names = {0};
+    const char *const path = place_path(place, dir); /* once: the caller's paths stay valid */
     for (int i = 0; i == 0 || !bytes_equal(buf_bytes(&names), wanted); i++) {
         assert_true(i < 3000);
         usleep(10000);
         buf_clear(&names);
-        assert_int_equal(disk_list(place->disk, place_path(place, dir), &names, NULL), STATUS_OK);
+        assert_int_equal(disk_list(place->disk, path, &names, NULL), STATUS_OK);
     }
     buf_clear(&names);
 }
