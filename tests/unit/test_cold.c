@@ -221,6 +221,34 @@ static void a_key_with_a_long_name_is_fetched_too(void **state)
     end(&w, r, 2);
 }
 
+/* Memory has the rows that are looked at ahead: the first keys, and that of the hash. */
+static void rows_beyond_the_look_ahead_are_fetched_too(void **state)
+{
+    (void)state;
+    enum { ARGS = 100 };
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "y"}};
+    struct bytes args[ARGS] = {BYTES("EXISTS")};
+    char text[1100];
+    begin(&w);
+    sw_write(&w, NULL, "SET a 4");
+    sw_write(&w, NULL, "EXPIRE h 1000");
+    turns(&w);
+    fetch_all(&w);
+    for (int i = 1; i < ARGS; i++)
+        args[i] = i < ARGS - 1 ? BYTES("a") : BYTES("b");
+    const struct request exists = {.kind = REQ_COMMAND, .args = args, .arg_count = ARGS};
+    assert_true(shard_read(w.shard, &exists, &r[0].slot, false));
+    sprintf(text, "HSET h %01000d v", 1);
+    sw_write(&w, &r[1], text);
+    turns(&w);
+    assert_int_equal(w.fetch_count, 2);
+    fetch_all(&w);
+    assert_string_equal(sw_reply(&r[0]), ":99\r\n");
+    assert_string_equal(sw_reply(&r[1]), ":1\r\n");
+    end(&w, r, 2);
+}
+
 static bool reads_sleep;
 
 static uint64_t thread_sleeps(void)
@@ -368,6 +396,7 @@ int main(void)
         cmocka_unit_test(an_element_of_a_large_object_is_fetched_behind_its_key),
         cmocka_unit_test(each_cold_row_among_others_is_fetched),
         cmocka_unit_test(a_key_with_a_long_name_is_fetched_too),
+        cmocka_unit_test(rows_beyond_the_look_ahead_are_fetched_too),
         cmocka_unit_test(threads_read_only_while_reads_sleep),
         cmocka_unit_test(who_left_while_his_row_was_read_is_not_answered),
         cmocka_unit_test(a_long_read_sees_its_moment_while_others_go_on),
