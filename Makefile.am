@@ -6,6 +6,8 @@ AM_LDFLAGS = $(AVOW_LDFLAGS)
 bin_PROGRAMS = avow-server
 noinst_LIBRARIES =
 noinst_PROGRAMS =
+EXTRA_PROGRAMS =
+check_DATA =
 check_LIBRARIES =
 # The longest test begins first: else it ends alone.
 check_PROGRAMS = tests/unit/test_consensus

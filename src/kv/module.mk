@@ -48,7 +48,7 @@ tests_unit_test_trash_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_trash_LDADD = $(KV_TEST_LIBS)
 
 # Not part of "make all" or "make check": make utils/bench/log_bench utils/bench/load
-EXTRA_PROGRAMS = utils/bench/log_bench utils/bench/load utils/bench/floor utils/bench/connect
+EXTRA_PROGRAMS += utils/bench/log_bench utils/bench/load utils/bench/floor utils/bench/connect
 utils_bench_floor_SOURCES = utils/bench/floor.c
 utils_bench_floor_LDADD = libbase.a
 utils_bench_load_SOURCES = utils/bench/load.c

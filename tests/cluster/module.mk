@@ -5,7 +5,7 @@ EXTRA_DIST += tests/cluster/run $(wildcard $(srcdir)/tests/cluster/*.py) $(srcdi
 SHIM_DISK_CFLAGS = -std=gnu11 -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Werror
 tests/cluster/shim_disk.so: $(srcdir)/tests/cluster/shim_disk.c
 	$(AM_V_CC)$(MKDIR_P) tests/cluster && $(CC) $(SHIM_DISK_CFLAGS) $(CFLAGS) -fPIC -shared -o $@ $(srcdir)/tests/cluster/shim_disk.c -ldl -pthread
-check_DATA = tests/cluster/shim_disk.so
+check_DATA += tests/cluster/shim_disk.so
 CLEANFILES += tests/cluster/shim_disk.so
 EXTRA_DIST += tests/cluster/shim_disk.c
 

@@ -22,7 +22,10 @@ tests_sim_simulate_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests
 tests_sim_simulate_LDADD = libsim.a libnode.a libmachine.a libcommand.a libkeyspace.a libraft.a \
 	libresp.a libkv.a libbase.a $(ROCKSDB_LIBS) $(LUA_LIBS) -lm
 
-noinst_PROGRAMS += tests/sim/scenarios
+# Built with the tests; check-sim says when it runs.
+EXTRA_PROGRAMS += tests/sim/scenarios
+check_DATA += tests/sim/scenarios
+CLEANFILES += tests/sim/scenarios
 tests_sim_scenarios_SOURCES = %D%/scenarios.c $(SIM_SOURCES)
 tests_sim_scenarios_CPPFLAGS = $(tests_sim_simulate_CPPFLAGS)
 tests_sim_scenarios_LDADD = $(tests_sim_simulate_LDADD)
