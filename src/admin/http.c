@@ -292,10 +292,7 @@ static bool is_long_ago(uint64_t then_us)
  * kills it for that gains nothing: it may have to do the same command again, out of the log. */
 static void watch_work(struct http *h, uint64_t now_us)
 {
-    struct timespec used;
-    if (clock_gettime(h->data_clock, &used) != 0)
-        return;
-    const uint64_t used_us = (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
+    const uint64_t used_us = run_cpu_us(&h->server->run);
     if (used_us < h->data_used_us + WORK_US)
         return;
     h->data_used_us = used_us;
@@ -473,8 +470,6 @@ void http_start(struct http *h)
         return;
     h->again_us = clock_boot_us() + AGAIN_US;
     h->data_worked_us = clock_boot_us();
-    if (pthread_getcpuclockid(pthread_self(), &h->data_clock) != 0) /* this thread's */
-        panic("no clock of the data loop's processor time");
     thread_start(&h->thread, "http", http_main, h);
     h->has_thread = true;
     log_info("http", "listening", "port=%d tls=%s", (int)h->server->config.http_port,

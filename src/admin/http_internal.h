@@ -131,8 +131,7 @@ struct http {
     struct node_windows *windows; /* the data loop's: http_node.c */
     struct http_history *history; /* the data loop's: http_history.c */
     uint64_t keys_faded_us;       /* the data loop's: http_keys.c */
-    clockid_t data_clock;       /* of its processor time, and when it had last used some: */
-    uint64_t data_used_us, data_worked_us;
+    uint64_t data_used_us, data_worked_us; /* its processor time, and when it had last used some */
     pthread_t thread;
     bool has_thread;
 

@@ -379,16 +379,17 @@ static void cpu(struct buf *to, const char *name, const struct timeval *time)
 
 static void info_cpu(struct server *s, struct buf *to)
 {
-    (void)s;
-    struct rusage self, thread;
-    if (getrusage(RUSAGE_SELF, &self) != 0 || getrusage(RUSAGE_THREAD, &thread) != 0)
+    struct rusage self;
+    struct rusage *thread = &s->run.main_usage;
+    if (getrusage(RUSAGE_SELF, &self) != 0 ||
+        (!s->run.is_stood_in && getrusage(RUSAGE_THREAD, thread) != 0))
         return;
     cpu(to, "used_cpu_sys", &self.ru_stime);
     cpu(to, "used_cpu_user", &self.ru_utime);
     text(to, "used_cpu_sys_children", "0.000000");
     text(to, "used_cpu_user_children", "0.000000");
-    cpu(to, "used_cpu_sys_main_thread", &thread.ru_stime);
-    cpu(to, "used_cpu_user_main_thread", &thread.ru_utime);
+    cpu(to, "used_cpu_sys_main_thread", &thread->ru_stime);
+    cpu(to, "used_cpu_user_main_thread", &thread->ru_utime);
 }
 
 static void info_modules(struct server *s, struct buf *to)
@@ -617,6 +618,7 @@ static void raft_fields(struct server *s, struct buf *to)
     number(to, "raft_messages_received", status->messages_received);
     number(to, "raft_log_writes", writer.jobs);
     number(to, "raft_log_syncs", writer.syncs);
+    number(to, "raft_log_syncs_in_place", writer.in_place);
     number(to, "raft_log_sync_last_usec", writer.last_us);
     number(to, "raft_log_sync_max_usec", writer.max_us);
 }

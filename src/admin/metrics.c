@@ -279,6 +279,8 @@ static void metrics_log(struct server *s, struct buf *to)
           "Size of the log's files; the newest entries are in the write-ahead log, not in them.");
     counter(to, "avow_raft_log_writes_total", writer.jobs, "Writes of the log.");
     counter(to, "avow_raft_log_syncs_total", writer.syncs, "Syncs of the log.");
+    counter(to, "avow_raft_log_syncs_in_place_total", writer.in_place,
+            "Syncs of the log that the main thread did itself.");
     gauge_seconds(to, "avow_raft_log_sync_last_seconds", (double)writer.last_us / 1e6,
                   "How long the last sync took.");
     gauge_seconds(to, "avow_raft_log_sync_max_seconds", (double)writer.max_us / 1e6,

@@ -3,17 +3,37 @@
 
 #include <signal.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/panic.h"
 
+/* As the main thread has it: scripts run in others, too. Without a limit glibc would give 2 MiB. */
+#define STACK_BYTES_MIN ((size_t)8 << 20)
+
 void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context)
 {
+    pthread_attr_t attributes;
+    size_t stack_bytes = 0;
+    pthread_attr_init(&attributes);
+    pthread_attr_getstacksize(&attributes, &stack_bytes);
+    if (stack_bytes < STACK_BYTES_MIN)
+        pthread_attr_setstacksize(&attributes, STACK_BYTES_MIN);
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    const int outcome = pthread_create(thread, NULL, run, context);
+    const int outcome = pthread_create(thread, &attributes, run, context);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
+    pthread_attr_destroy(&attributes);
     if (outcome != 0)
         panic("cannot start the thread %s: %s", name, strerror(outcome));
     pthread_setname_np(*thread, name);
+}
+
+uint64_t thread_cpu_us(pthread_t thread)
+{
+    clockid_t clock;
+    struct timespec used;
+    if (pthread_getcpuclockid(thread, &clock) != 0 || clock_gettime(clock, &used) != 0)
+        return 0;
+    return (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
 }

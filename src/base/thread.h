@@ -1,12 +1,16 @@
-/* thread.h -- how a thread begins. */
+/* thread.h -- how a thread begins, and what it has used. */
 
 #ifndef BASE_THREAD_H
 #define BASE_THREAD_H
 
 #include <pthread.h>
+#include <stdint.h>
 
 /* run(context) in a thread of that name (15 bytes at most). Signals do not come there: they are for
  * the thread that waits for them. Panics when there can be no more threads. */
 void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context);
+
+/* Processor time of a thread that runs. */
+uint64_t thread_cpu_us(pthread_t thread);
 
 #endif

@@ -50,6 +50,9 @@ struct consensus {
     bool config_changed; /* config is to be asked for again */
 
     uint64_t now_us, next_tick_us;
+    uint64_t asked_us;     /* a peer last wanted what should not wait for a sync */
+    uint64_t heartbeat_us; /* the last one came */
+    raft_node last_origin; /* of the newest batch that was written */
     bool again, role_news, ticked; /* something is left to do at once; the others: in this turn */
 
     struct entry_cache cache;

@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/panic.h"
+#include "machine/entry.h"
 #include "node/lease.h"
 
 #define FLUSHES_PER_TURN 8
@@ -106,6 +107,11 @@ bool consensus_awaits_disk(const struct consensus *c)
     return c->raft == NULL || c->disk_decides || !queue_is_empty(&c->held);
 }
 
+bool consensus_only_writes(const struct consensus *c)
+{
+    return !c->again && c->now_us >= c->asked_us + CONSENSUS_LATELY_US;
+}
+
 bool consensus_is_alone(const struct consensus *c)
 {
     return c->raft != NULL && is_only_voter(c) && c->config.learners.count == 0;
@@ -119,6 +125,17 @@ static void write_free(struct pending_write *w)
     free(w->blocks);
     free(w->configs);
     free(w);
+}
+
+/* Clients of several nodes do not wait in step: one's sync would hold up the other's batch. */
+static void note_origin(struct consensus *c, const struct log_entry *entry)
+{
+    struct entry_head head;
+    if (entry->kind != RAFT_DATA || !entry_peek(entry->payload, &head))
+        return;
+    if (head.origin != c->last_origin)
+        c->asked_us = c->now_us;
+    c->last_origin = head.origin;
 }
 
 static void write_entries(struct consensus *c, struct pending_write *w,
@@ -135,6 +152,7 @@ static void write_entries(struct consensus *c, struct pending_write *w,
         w->entries[i] = (struct log_entry){entry->term, entry->kind, cached_payload(entry)};
         w->job.bytes += w->entries[i].payload.size;
         config_count += entry->kind == RAFT_CONFIG;
+        note_origin(c, &w->entries[i]);
     }
     w->configs = xcalloc(config_count + 1, sizeof(*w->configs));
     for (size_t i = 0; i < w->count; i++)

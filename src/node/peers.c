@@ -481,6 +481,19 @@ static bool is_above_us(struct consensus *c, raft_node from, uint32_t level)
     return true;
 }
 
+/* Reads, messages and snapshots. A heartbeat that comes before its time is a read's. */
+static void note_asked(struct consensus *c, const struct wire_frame *f)
+{
+    if (f->type == WIRE_READ || f->type == WIRE_RELAY || f->type == WIRE_SNAPSHOT_CHUNK ||
+        f->type == WIRE_SNAPSHOT_ACK)
+        c->asked_us = c->now_us;
+    if (f->type != WIRE_RAFT || f->raft.message.type != RAFT_MSG_HEARTBEAT)
+        return;
+    if (c->now_us - c->heartbeat_us < (uint64_t)c->o.heartbeat_ticks * c->o.tick_ms * 1000 / 2)
+        c->asked_us = c->now_us;
+    c->heartbeat_us = c->now_us;
+}
+
 static void receive_frame(struct consensus *c, raft_node from, struct bytes bytes)
 {
     struct wire_frame *f = c->frame;
@@ -500,6 +513,7 @@ static void receive_frame(struct consensus *c, raft_node from, struct bytes byte
         return;
     if (is_watched(&c->o.sight))
         show_taken(c, from, f, bytes.size);
+    note_asked(c, f);
     switch (f->type) {
     case WIRE_RAFT: receive_raft(c, from, &f->raft, bytes.size); return;
     case WIRE_PROPOSE: accept_frame(c, from, &f->propose); return;

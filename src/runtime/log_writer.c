@@ -24,6 +24,10 @@
 #define JOBS_MAX (RAFT_WRITES_MAX + 1) /* and the order to end */
 #define MILESTONES 256
 #define FULL_WAIT_NS 200000            /* the consensus half's mailbox is full: it is at it */
+/* Behind a slower disk the thread's wakes count for little, and who comes meanwhile waits long. */
+#define QUICK_US 2000
+#define SMOOTHING 8
+#define HELD_BYTES_MAX ((size_t)64 << 10) /* where batches are full, the next one is ready */
 
 /* Until which entry the log was durable when. */
 struct milestone {
@@ -35,6 +39,10 @@ struct log_writer {
     struct mailbox *jobs; /* struct log_job; id 0 = end */
     struct mailbox *completions;
     pthread_t thread;
+    pthread_mutex_t writing; /* who holds it takes jobs out and writes them */
+    bool holds;              /* the consensus half's, as these two: */
+    size_t held_count, held_bytes;
+    atomic_uint_fast64_t usual_us; /* a queued write, smoothed */
     const struct chaos *chaos; /* NULL: none */
     atomic_bool ending; /* nobody takes completions any more */
     atomic_uint outstanding; /* submitted, not yet written: 0 = the thread leaves the store alone */
@@ -104,33 +112,41 @@ static void write_group(struct log_writer *w, const struct log_job *jobs, size_t
     struct log_write writes[JOBS_MAX];
     for (size_t i = 0; i < count; i++)
         writes[i] = *jobs[i].write;
+    const uint64_t began_us = clock_boot_us();
     if (w->chaos != NULL)
         chaos_disk(w->chaos);
     write_all(w, writes, count);
+    const uint64_t took_us = clock_boot_us() - began_us;
+    atomic_store(&w->usual_us, ((SMOOTHING - 1) * atomic_load(&w->usual_us) + took_us) / SMOOTHING);
     atomic_fetch_sub_explicit(&w->outstanding, (unsigned)count, memory_order_release);
     complete(w, jobs[count - 1].id); /* the newest stands for all before it */
+}
+
+/* false: the order to end was among them. */
+static bool write_queued(struct log_writer *w)
+{
+    struct log_job jobs[JOBS_MAX];
+    size_t count = mailbox_receive(w->jobs, jobs, JOBS_MAX);
+    const bool ends = count > 0 && jobs[count - 1].id == 0;
+    count -= ends;
+    for (size_t done = 0, n; done < count; done += n) {
+        n = group_count(jobs + done, count - done);
+        write_group(w, jobs + done, n);
+    }
+    return !ends;
 }
 
 static void *run(void *context)
 {
     struct log_writer *w = context;
     urgent_thread(LOG_NICE); /* a disk that waits for a processor looks like a disk that hangs */
-    for (;;) {
-        struct log_job jobs[JOBS_MAX];
-        size_t count = mailbox_receive(w->jobs, jobs, JOBS_MAX);
-        if (count == 0) {
-            mailbox_wait(w->jobs);
-            continue;
-        }
-        const bool ends = jobs[count - 1].id == 0;
-        count -= ends;
-        for (size_t done = 0, n; done < count; done += n) {
-            n = group_count(jobs + done, count - done);
-            write_group(w, jobs + done, n);
-        }
-        if (ends)
-            return NULL;
+    for (bool goes_on = true; goes_on;) {
+        mailbox_wait(w->jobs);
+        pthread_mutex_lock(&w->writing);
+        goes_on = write_queued(w);
+        pthread_mutex_unlock(&w->writing);
     }
+    return NULL;
 }
 
 static enum submitted submit_job(void *context, const struct log_job *job, bool in_place)
@@ -144,9 +160,41 @@ static enum submitted submit_job(void *context, const struct log_job *job, bool 
         return SUBMIT_DONE;
     }
     atomic_fetch_add_explicit(&w->outstanding, 1, memory_order_relaxed);
-    const bool sent = mailbox_send(w->jobs, job);
+    w->held_count++;
+    w->held_bytes = job->bytes;
+    const bool sent = w->holds ? mailbox_leave(w->jobs, job) : mailbox_send(w->jobs, job);
     CHECK(sent); /* the core has at most RAFT_WRITES_MAX outstanding */
     return SUBMIT_QUEUED;
+}
+
+void log_writer_hold(struct log_writer *w)
+{
+    w->holds = true;
+    w->held_count = 0;
+}
+
+bool log_writer_release(struct log_writer *w, bool is_wanted)
+{
+    const bool was_held = w->holds && w->held_count > 0;
+    w->holds = false;
+    if (!was_held)
+        return false;
+    if (is_wanted && atomic_load(&w->outstanding) == 1 && w->held_bytes > 0 &&
+        w->held_bytes <= HELD_BYTES_MAX && atomic_load(&w->usual_us) <= QUICK_US)
+        return true;
+    mailbox_wake(w->jobs);
+    return false;
+}
+
+void log_writer_write_held(struct log_writer *w)
+{
+    if (pthread_mutex_trylock(&w->writing) != 0)
+        return; /* the thread is awake, and looks for jobs before it sleeps */
+    const uint64_t syncs = atomic_load(&w->syncs);
+    const bool goes_on = write_queued(w);
+    CHECK(goes_on);
+    atomic_fetch_add(&w->in_place, atomic_load(&w->syncs) - syncs);
+    pthread_mutex_unlock(&w->writing);
 }
 
 struct log_writer *log_writer_start(struct log_store *log, struct mailbox *completions)
@@ -155,6 +203,7 @@ struct log_writer *log_writer_start(struct log_store *log, struct mailbox *compl
     w->log = log;
     w->completions = completions;
     w->jobs = mailbox_new(sizeof(struct log_job), JOBS_MAX);
+    pthread_mutex_init(&w->writing, NULL);
     thread_start(&w->thread, "log-writer", run, w);
     return w;
 }
@@ -174,6 +223,7 @@ void log_writer_stop(struct log_writer *w)
     CHECK(sent);
     const int outcome = pthread_join(w->thread, NULL);
     CHECK(outcome == 0);
+    pthread_mutex_destroy(&w->writing);
     mailbox_free(w->jobs);
     free(w);
 }

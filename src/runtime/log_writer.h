@@ -4,7 +4,11 @@
  *   submit(job) -> queue -> [thread: all of it -> log_store_write()] -> MAIL_PERSISTED (newest id)
  *
  * A job that may be done in place is, when nothing is under way. A consensus half that dozes, since
- * nothing follows from our disk alone (consensus_awaits_disk()), is not woken. */
+ * nothing follows from our disk alone (consensus_awaits_disk()), is not woken.
+ *
+ * A thread that would only wait for the write can do it itself, which spares two wakes (D22):
+ *
+ *   log_writer_hold, submit(job), log_writer_release: true -> log_writer_write_held */
 
 #ifndef RUNTIME_LOG_WRITER_H
 #define RUNTIME_LOG_WRITER_H
@@ -25,8 +29,18 @@ void log_writer_stop(struct log_writer *w);
 
 struct log_writer_port log_writer_port(struct log_writer *w);
 
+/* These two as submit(): by whom has taken the consensus half. Between them a job wakes nobody.
+ * true, only if is_wanted: there is one job, a small one with entries, and the disk has been quick
+ * of late; the caller is to call log_writer_write_held(). Else the thread has been woken. */
+void log_writer_hold(struct log_writer *w);
+bool log_writer_release(struct log_writer *w, bool is_wanted);
+/* Writes it as the thread would, mail included, unless that has begun with it. It may take any
+ * time, and waits for room in the inbox: somebody else must be able to turn the consensus half. */
+void log_writer_write_held(struct log_writer *w);
+
 struct log_writer_stats {
-    uint64_t jobs, syncs, in_place;
+    uint64_t jobs, syncs;
+    uint64_t in_place; /* syncs that did not need the thread */
     uint64_t last_us, max_us; /* of a sync */
 };
 void log_writer_stats(struct log_writer *w, struct log_writer_stats *stats);

@@ -9,19 +9,17 @@
 #include "runtime/loop.h"
 #include "runtime/urgent.h"
 
-#define PATIENCE_US 10000 /* a heartbeat's time is five times as much, an election's 20 */
-
 struct stand_in {
     struct stand_in_options options;
     pthread_t thread;
-    pthread_mutex_t half;           /* who holds it has taken the half */
+    pthread_mutex_t taken;          /* who holds it has taken the loop */
     atomic_uint_fast64_t missed_us; /* from then on (boot) the main thread is missed */
     atomic_bool is_back, ends;
 };
 
 static void expect(struct stand_in *s, uint64_t due_us)
 {
-    atomic_store_explicit(&s->missed_us, due_us + PATIENCE_US, memory_order_relaxed);
+    atomic_store_explicit(&s->missed_us, due_us + s->options.patience_us, memory_order_relaxed);
 }
 
 static void stand_in(struct stand_in *s)
@@ -34,17 +32,18 @@ static void stand_in(struct stand_in *s)
 static void *run(void *context)
 {
     struct stand_in *s = context;
-    urgent_thread(CONSENSUS_NICE); /* an election is dearer than what waits for this thread */
+    if (s->options.nice != 0)
+        urgent_thread(s->options.nice);
     while (!atomic_load(&s->ends)) {
         const uint64_t missed_us = atomic_load_explicit(&s->missed_us, memory_order_relaxed);
-        /* Also while the main thread is at a turn, if a long one. */
-        if (clock_boot_us() < missed_us || pthread_mutex_trylock(&s->half) != 0) {
-            loop_nap(2 * PATIENCE_US);
+        if (clock_boot_us() < missed_us) {
+            loop_nap(2 * s->options.patience_us);
             continue;
         }
+        pthread_mutex_lock(&s->taken); /* here it rests, while the loop is not given for long */
         if (atomic_load_explicit(&s->missed_us, memory_order_relaxed) == missed_us)
             stand_in(s);
-        pthread_mutex_unlock(&s->half);
+        pthread_mutex_unlock(&s->taken);
     }
     return NULL;
 }
@@ -53,9 +52,9 @@ struct stand_in *stand_in_start(const struct stand_in_options *options)
 {
     struct stand_in *s = xcalloc(1, sizeof(*s));
     s->options = *options;
-    pthread_mutex_init(&s->half, NULL);
-    pthread_mutex_lock(&s->half);
-    thread_start(&s->thread, "consensus", run, s);
+    pthread_mutex_init(&s->taken, NULL);
+    pthread_mutex_lock(&s->taken);
+    thread_start(&s->thread, options->name, run, s);
     return s;
 }
 
@@ -66,17 +65,17 @@ void stand_in_stop(struct stand_in *s)
     atomic_store(&s->ends, true);
     loop_wake(s->options.loop);
     pthread_join(s->thread, NULL);
-    pthread_mutex_destroy(&s->half);
+    pthread_mutex_destroy(&s->taken);
     free(s);
 }
 
 void stand_in_take(struct stand_in *s)
 {
-    if (s == NULL || pthread_mutex_trylock(&s->half) == 0)
+    if (s == NULL || pthread_mutex_trylock(&s->taken) == 0)
         return;
     atomic_store(&s->is_back, true);
     loop_wake(s->options.loop);
-    const int outcome = pthread_mutex_lock(&s->half);
+    const int outcome = pthread_mutex_lock(&s->taken);
     CHECK(outcome == 0);
     atomic_store(&s->is_back, false);
 }
@@ -86,5 +85,10 @@ void stand_in_give(struct stand_in *s, uint64_t due_us)
     if (s == NULL)
         return;
     expect(s, due_us);
-    pthread_mutex_unlock(&s->half);
+    pthread_mutex_unlock(&s->taken);
+}
+
+uint64_t stand_in_cpu_us(const struct stand_in *s)
+{
+    return s == NULL ? 0 : thread_cpu_us(s->thread);
 }

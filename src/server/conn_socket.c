@@ -116,7 +116,7 @@ void conns_look_at_load(struct server *s)
 {
     struct io_load *load = &s->io_load;
     const uint64_t limit = (uint64_t)s->config.io_threads_load;
-    const uint64_t cpu_us = clock_thread_us();
+    const uint64_t cpu_us = run_cpu_us(&s->run);
     const uint64_t used_us = cpu_us - load->cpu_us, since_us = s->now_us - load->looked_us;
     load->cpu_us = cpu_us;
     load->percent = used_us * 100 / MAX(since_us, 1);

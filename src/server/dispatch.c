@@ -483,10 +483,10 @@ const char *dispatch_moves(struct slot *slot)
 static enum dispatch dispatch_plain(struct incoming *in)
 {
     const uint32_t flags = in->command->flags;
-    if (flags & (CMD_NOT_YET | CMD_PURE))
-        return dispatch_now(in);
-    if (runs_here(in, in->command)) {
-        if (in->info->local != NULL && in->info->local->at_once)
+    const bool needs_nothing = (flags & (CMD_NOT_YET | CMD_PURE)) != 0;
+    if (needs_nothing || runs_here(in, in->command)) {
+        in->conn->server->run.asked_us = in->conn->server->now_us;
+        if (needs_nothing || (in->info->local != NULL && in->info->local->at_once))
             return dispatch_now(in);
         const enum dispatch outcome = dispatch_barrier(in);
         return outcome == DISPATCH_TAKEN ? dispatch_alone(in, dispatch_now(in)) : outcome;

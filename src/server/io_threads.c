@@ -17,7 +17,6 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -418,20 +417,11 @@ size_t io_threads_default(void)
     return count < 4 ? 0 : MIN(count / 2 - 1, 4);
 }
 
-static uint64_t cpu_us(const struct io_thread *t)
-{
-    clockid_t clock;
-    struct timespec used;
-    if (pthread_getcpuclockid(t->thread, &clock) != 0 || clock_gettime(clock, &used) != 0)
-        return 0;
-    return (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
-}
-
 void io_threads_adapt(struct io_threads *io, uint64_t now_us, bool are_all)
 {
     uint64_t all_us = 0;
     for (size_t i = 0; i < io->started; i++)
-        all_us += cpu_us(io->threads[i]);
+        all_us += thread_cpu_us(io->threads[i]->thread);
     const uint64_t since_us = MAX(now_us - io->looked_us, 1);
     const uint64_t percent = (all_us - MIN(all_us, io->cpu_us)) * 100 / since_us;
     io->cpu_us = all_us;

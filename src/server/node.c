@@ -25,6 +25,7 @@
 #include "runtime/loop.h"
 #include "runtime/peer.h"
 #include "runtime/stand_in.h"
+#include "runtime/urgent.h"
 #include "runtime/workers.h"
 #include "server/cluster_secret.h"
 #include "server/config.h"
@@ -37,6 +38,8 @@
  * rows, which take less. */
 #define BLOCK_CACHE_SHARE 8 /* of cache-size, beside it */
 #define BLOCK_CACHE_MIN ((size_t)4 << 20)
+
+#define PATIENCE_US 10000 /* a heartbeat's time is five times as much, an election's 20 */
 
 struct node {
     struct node_options options;
@@ -539,20 +542,24 @@ enum status node_open(const struct node_options *options, struct node **node, st
 
 /* --- running ---------------------------------------------------------------------------------- */
 
-/* By whom has taken this half. */
-static void turn(struct node *n)
+/* By whom has taken this half. true, only if may_write: its write of the log is the caller's. */
+static bool turn(struct node *n, bool may_write)
 {
     const uint64_t began_us = clock_boot_us();
     if (n->stand_in != NULL)
         atomic_store_explicit(&n->turned_us, began_us, memory_order_relaxed);
     workers_client_run(n->consensus_work);
+    if (may_write)
+        log_writer_hold(n->log_writer);
     n->due_us = consensus_turn(n->consensus);
+    const bool writes = log_writer_release(n->log_writer, consensus_only_writes(n->consensus));
     atomic_store_explicit(&n->awaits_disk, consensus_awaits_disk(n->consensus),
                           memory_order_relaxed);
     peers_flush(n->peers);
     const uint64_t took_us = clock_boot_us() - began_us;
     if (took_us > atomic_load_explicit(&n->turn_us, memory_order_relaxed))
         atomic_store_explicit(&n->turn_us, took_us, memory_order_relaxed);
+    return writes;
 }
 
 static bool consensus_sleep(struct node *n)
@@ -573,7 +580,7 @@ static void consensus_awake(struct node *n)
 static void turn_and_wait(void *context)
 {
     struct node *n = context;
-    turn(n);
+    turn(n, false);
     loop_wait(n->loop, consensus_sleep(n) ? n->due_us : 0);
     consensus_awake(n);
 }
@@ -582,7 +589,10 @@ void node_start(struct node *n)
 {
     if (n->stand_in != NULL || n->config->loops != 2 || consensus_is_alone(n->consensus))
         return;
-    n->stand_in = stand_in_start(&(struct stand_in_options){n->loop, turn_and_wait, n});
+    n->stand_in = stand_in_start(&(struct stand_in_options){
+        .name = "consensus", .loop = n->loop, .turn = turn_and_wait, .context = n,
+        .patience_us = PATIENCE_US,
+        .nice = CONSENSUS_NICE}); /* an election is dearer than what waits for this thread */
     stand_in_give(n->stand_in, clock_boot_us());
 }
 
@@ -597,16 +607,22 @@ static bool poll_peers(struct node *n)
     return true;
 }
 
-uint64_t node_consensus_turn(struct node *n)
+struct consensus_turned node_consensus_turn(struct node *n, bool may_write)
 {
+    struct consensus_turned turned = {0};
     stand_in_take(n->stand_in);
     if (poll_peers(n) || mailbox_count(n->to_consensus) > 0 ||
         workers_client_run(n->consensus_work) > 0)
-        turn(n);
-    const uint64_t due_us = n->due_us;
-    stand_in_give(n->stand_in, due_us);
+        turned.writes = turn(n, may_write && n->stand_in != NULL);
+    turned.due_us = n->due_us;
+    stand_in_give(n->stand_in, turned.due_us);
     node_start(n);
-    return due_us;
+    return turned;
+}
+
+void node_write_log(struct node *n)
+{
+    log_writer_write_held(n->log_writer);
 }
 
 void node_run_workers(struct node *n)

@@ -48,9 +48,15 @@ void node_close(struct node *n);
  * turn of the data loop. */
 struct shard *node_shard(struct node *n);
 
-/* A turn of the consensus half, if something has come for it or it is due. Returns when the next
- * one is due. */
-uint64_t node_consensus_turn(struct node *n);
+/* A turn of the consensus half, if something has come for it or it is due. may_write: the caller
+ * has nothing else to do, and somebody stands in for it at the data half. */
+struct consensus_turned {
+    uint64_t due_us; /* the next one */
+    bool writes;     /* only if may_write: the caller is to call node_write_log() */
+};
+struct consensus_turned node_consensus_turn(struct node *n, bool may_write);
+/* Writes and syncs what that turn has for the log. It touches neither half; it may take long. */
+void node_write_log(struct node *n);
 /* Completed work of the data loop. */
 void node_run_workers(struct node *n);
 /* Before the data loop waits: false = something has come, do not. Afterwards: awake. */

@@ -27,6 +27,7 @@ bool route_write(struct slot *slot, const struct request *request)
 bool route_read(struct slot *slot, const struct request *request)
 {
     struct conn *c = slot->conn;
+    c->server->run.asked_us = c->server->now_us;
     if (!shard_read(c->server->shard, request, &slot->shard, false))
         return false;
     slot->flight = FLIGHT_READ;

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -29,18 +30,16 @@
 
 #define CRON_US 100000
 #define SIZES_PER_CRON 5000 /* rows: some milliseconds */
-#define STOP_MAX_US 10000000     /* an orderly end that takes longer is given up */
-#define STOP_LOOK_US 10000
 
 /* --- SIGHUP ----------------------------------------------------------------------------------- */
 
-static volatile sig_atomic_t is_hung_up;
+static atomic_bool is_hung_up;
 
 /* Says logrotate, which has renamed the log's file. */
 static void on_hangup(int number)
 {
     (void)number;
-    is_hung_up = 1;
+    is_hung_up = true;
     log_reopen();
 }
 
@@ -96,6 +95,7 @@ enum status server_open(struct server *s, struct error *e)
         status = loop_new(&s->loop, e);
     if (status != STATUS_OK)
         return status;
+    run_open(s);
     s->io = io_threads_new(s->loop, conn_socket_hear);
     status = tls_reload_open(s, e);
     if (status == STATUS_OK)
@@ -124,6 +124,7 @@ void server_close(struct server *s)
 {
     follow_close(s);
     migrate_close(s);
+    run_close(s);
     conns_close(s);
     io_threads_free(s->io);
     listener_close(s->listener);
@@ -298,10 +299,10 @@ static void cron(struct server *s)
     if (s->now_us < s->next_cron_us)
         return;
     s->next_cron_us = s->now_us + CRON_US;
-    if (is_hung_up)
+    const bool was_hung_up = atomic_exchange(&is_hung_up, false);
+    if (was_hung_up)
         log_info("server", "the log's file is opened anew", "signal=SIGHUP");
-    tls_reload_turn(s, is_hung_up);
-    is_hung_up = 0;
+    tls_reload_turn(s, was_hung_up);
     ticks_calibrate();
     server_settings_changed(s); /* the rate of ticks is known better */
     stats_sample(&s->stats, s->now_us);
@@ -358,116 +359,4 @@ uint64_t server_turn(struct server *s)
     if (s->config.latency_threshold_ms > 0)
         server_note_latency(s, LATENCY_DATA_LOOP, clock_boot_us() - s->now_us);
     return busy || !queue_is_empty(&s->ready) ? 0 : due_us;
-}
-
-/* --- signals and the end ---------------------------------------------------------------------- */
-
-static volatile sig_atomic_t signals_seen;
-static struct loop *signal_loop;
-
-static void on_signal(int number)
-{
-    (void)number;
-    if (++signals_seen > 1)
-        _exit(1); /* asked twice: at once */
-    loop_wake(signal_loop);
-}
-
-static void handle_signals(struct server *s)
-{
-    struct sigaction action = {.sa_handler = on_signal};
-    signal_loop = s->loop;
-    sigemptyset(&action.sa_mask);
-    if (sigaction(SIGTERM, &action, NULL) != 0 || sigaction(SIGINT, &action, NULL) != 0)
-        panic("sigaction failed");
-    action.sa_handler = SIG_IGN;
-    if (sigaction(SIGPIPE, &action, NULL) != 0)
-        panic("sigaction failed");
-}
-
-void server_stop(struct server *s)
-{
-    if (s->is_stopping)
-        return;
-    s->is_stopping = true;
-    log_info("server", "stopping", "signals=%d", (int)signals_seen);
-    service_stopping(&s->service);
-    if (s->shard != NULL)
-        shard_stop(s->shard);
-    else
-        s->has_stopped = true;
-}
-
-static void announce(const struct server *s)
-{
-    log_info("server", "listening", "port=%d tls_port=%d peer_port=%u dir=%s", (int)s->config.port,
-             (int)s->config.tls_port, node_peer_port(s->node), s->config.dir);
-    if (node_id(s->node) == 0)
-        log_info("server", "waiting to be introduced to a cluster",
-                 "on a member: RAFT ADD <this host>:%u", node_peer_port(s->node));
-    else
-        log_info("server", "member", "cluster=%016llx node=%llu boot=%llu",
-                 (unsigned long long)log_identity_name(node_identity(s->node)),
-                 (unsigned long long)node_id(s->node), (unsigned long long)node_boot(s->node));
-}
-
-/* false: something has come, do not wait. */
-static bool server_sleep(struct server *s)
-{
-    if (s->shard != NULL)
-        shard_listen(s->shard, s->pubsub.subscriptions > 0 || s->tracking.clients > 0 ||
-                                   !queue_is_empty(&s->feeds));
-    const bool node = node_sleep(s->node);
-    const bool guest = s->guest.turn == NULL || s->guest.sleep(s->guest.context);
-    const bool io = io_threads_sleep(s->io);
-    return node && guest && io;
-}
-
-static void server_awake(struct server *s)
-{
-    node_awake(s->node);
-    io_threads_awake(s->io);
-    if (s->guest.turn != NULL)
-        s->guest.awake(s->guest.context);
-}
-
-/* One wait and one turn; of both halves, while the other has no thread. */
-static void step(struct server *s, uint64_t *due_us)
-{
-    if (s->shard != NULL && *due_us != 0)
-        loop_nap(shard_nap_us(s->shard));
-    loop_wait(s->loop, server_sleep(s) ? *due_us : 0);
-    server_awake(s);
-    node_consensus_turn(s->node);
-    *due_us = server_turn(s);
-    *due_us = MIN(*due_us, node_consensus_turn(s->node));
-}
-
-void server_run(struct server *s)
-{
-    server_choose_pages(s->config.disable_thp);
-    handle_signals(s);
-    announce(s);
-    node_start(s->node);
-    uint64_t due_us = 0;
-    while (signals_seen == 0 && !s->is_stopping && !node_wants_restart(s->node) &&
-           !node_is_outdated(s->node))
-        step(s, &due_us);
-    s->is_outdated = node_is_outdated(s->node);
-    s->wants_restart = node_wants_restart(s->node);
-    if (s->wants_restart)
-        return; /* what it has is worth nothing, or is in the log */
-    const uint64_t deadline_us = clock_boot_us() + STOP_MAX_US;
-    server_stop(s);
-    bool is_flushed = false;
-    while (!(s->has_stopped && (is_flushed || s->status.flush_failed)) &&
-           clock_boot_us() < deadline_us) {
-        due_us = MIN(due_us, clock_boot_us() + STOP_LOOK_US);
-        step(s, &due_us);
-        is_flushed = s->has_stopped && (s->shard == NULL || shard_flush(s->shard));
-    }
-    if (!s->has_stopped)
-        log_warn("server", "leadership was not handed over in time", "waited_ms=%d",
-                 STOP_MAX_US / 1000);
-    log_info("server", "stopped", "flushed=%s", is_flushed ? "yes" : "no");
 }

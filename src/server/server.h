@@ -1,6 +1,6 @@
 /* server.h -- one node as a process: its two halves, their mailboxes and threads, the clients.
  *
- *   data half (main thread)                      consensus half (main thread, or who stands in)
+ *   data half                                    consensus half (who turns them: run.h)
  *     listeners, clients, sessions                 peer channel
  *     dispatch -> shard_write / shard_read         consensus_turn
  *     shard_turn -> replies                        log writer, workers
@@ -31,6 +31,7 @@
 #include "server/latency.h"
 #include "server/migrate.h"
 #include "server/pubsub.h"
+#include "server/run.h"
 #include "server/script_trail.h"
 #include "server/service.h"
 #include "server/stats.h"
@@ -79,6 +80,7 @@ struct server {
     struct server_guest guest;   /* .turn NULL: none */
     struct descriptors descriptors;
     struct loop *loop;           /* the data loop's */
+    struct run run;
     struct node *node;           /* stores, threads, mailboxes, the consensus loop (node.c) */
     struct listener *listener;
     struct io_threads *io;

@@ -12,6 +12,7 @@
 
 void server_init(struct server *s)
 {
+    s->run.main = pthread_self();
     queue_init(&s->conns);
     queue_init(&s->ready);
     queue_init(&s->outgoing);

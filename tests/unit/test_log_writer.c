@@ -12,6 +12,7 @@
 #include "kv/kv_mem.h"
 #include "kv/log_store.h"
 #include "node/mail.h"
+#include "runtime/chaos.h"
 #include "runtime/log_writer.h"
 
 #define WRITES 60
@@ -139,6 +140,86 @@ static void a_write_in_place_is_durable_at_once_and_mails_nothing(void **state)
     place_close(&p);
 }
 
+/* --- a write that is held for the caller ------------------------------------------------------ */
+
+static void await_persisted(struct place *p, uint64_t id)
+{
+    struct consensus_mail mail = {0};
+    while (mail.id < id)
+        if (mailbox_receive(p->inbox, &mail, 1) == 0)
+            mailbox_wait(p->inbox);
+    assert_int_equal(mail.id, id);
+}
+
+/* Whether job id, of so many bytes, was left to the caller; it is durable afterwards. */
+static bool is_held(struct place *p, uint64_t id, size_t bytes, bool is_wanted)
+{
+    p->jobs[id].bytes = bytes;
+    log_writer_hold(p->writer);
+    assert_int_equal(p->port.submit(p->port.context, &p->jobs[id], false), SUBMIT_QUEUED);
+    const bool held = log_writer_release(p->writer, is_wanted);
+    if (held)
+        log_writer_write_held(p->writer);
+    await_persisted(p, id);
+    return held;
+}
+
+/* A busy machine makes any disk look slow for a while. */
+static uint64_t write_until_held(struct place *p, uint64_t id)
+{
+    struct log_writer_stats stats = {0};
+    for (; stats.in_place == 0; id++) {
+        assert_true(id <= WRITES);
+        is_held(p, id, 100, true);
+        log_writer_stats(p->writer, &stats);
+    }
+    return id;
+}
+
+static void a_small_write_is_left_to_who_wants_it_and_others_are_not(void **state)
+{
+    (void)state;
+    struct place p;
+    place_open(&p);
+    assert_false(is_held(&p, 1, 100, false));
+    assert_false(is_held(&p, 2, 0, true)); /* a vote, a cut */
+    assert_false(is_held(&p, 3, 1 << 20, true));
+    log_writer_hold(p.writer);
+    assert_false(log_writer_release(p.writer, true));
+    const uint64_t next = write_until_held(&p, 4);
+    assert_int_equal(p.port.submit(p.port.context, &p.jobs[next], false), SUBMIT_QUEUED);
+    await_persisted(&p, next); /* without a hold the thread is woken at once */
+    place_close(&p);
+}
+
+static void a_slow_disk_is_left_to_the_thread_until_it_is_quick_again(void **state)
+{
+    (void)state;
+    struct place p;
+    struct chaos chaos = {0};
+    place_open(&p);
+    log_writer_obey(p.writer, &chaos);
+    chaos_slow_disk(&chaos, 40);
+    is_held(&p, 1, 100, false);
+    chaos_slow_disk(&chaos, 0);
+    assert_false(is_held(&p, 2, 100, true));
+    write_until_held(&p, 3);
+    place_close(&p);
+}
+
+static void a_write_behind_another_one_is_not_held(void **state)
+{
+    (void)state;
+    struct place p;
+    struct chaos chaos = {0};
+    place_open(&p);
+    log_writer_obey(p.writer, &chaos);
+    chaos_slow_disk(&chaos, 200);
+    assert_int_equal(p.port.submit(p.port.context, &p.jobs[1], false), SUBMIT_QUEUED);
+    assert_false(is_held(&p, 2, 100, true));
+    place_close(&p);
+}
+
 /* In a child: what a panic does. */
 static void a_failed_write_ends_the_process(void **state)
 {
@@ -166,6 +247,9 @@ int main(void)
         cmocka_unit_test(groups_are_bounded_in_bytes),
         cmocka_unit_test(what_is_queued_when_it_stops_is_written),
         cmocka_unit_test(a_write_in_place_is_durable_at_once_and_mails_nothing),
+        cmocka_unit_test(a_small_write_is_left_to_who_wants_it_and_others_are_not),
+        cmocka_unit_test(a_slow_disk_is_left_to_the_thread_until_it_is_quick_again),
+        cmocka_unit_test(a_write_behind_another_one_is_not_held),
         cmocka_unit_test(a_failed_write_ends_the_process),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

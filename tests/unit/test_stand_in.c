@@ -9,6 +9,7 @@
 #include "runtime/stand_in.h"
 
 #define TURN_US 1000
+#define PATIENCE_US 10000
 #define AWAY_US 200000
 #define LONG_US 5000000 /* for what must happen, on a busy machine, too */
 
@@ -33,7 +34,9 @@ static void begin(struct half *h)
     struct error e;
     *h = (struct half){0};
     assert_int_equal(loop_new(&h->loop, &e), STATUS_OK);
-    h->stand_in = stand_in_start(&(struct stand_in_options){h->loop, turn, h});
+    h->stand_in = stand_in_start(&(struct stand_in_options){
+        .name = "stand-in", .loop = h->loop, .turn = turn, .context = h,
+        .patience_us = PATIENCE_US});
     loop_nap(50 * TURN_US);
     assert_int_equal(atomic_load(&h->turns), 0);
     stand_in_give(h->stand_in, clock_boot_us());
