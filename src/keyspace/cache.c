@@ -225,9 +225,9 @@ uint32_t cache_ask(const struct cache *c, struct bytes key)
     return hash;
 }
 
-void cache_ask_row(const struct cache *c, uint32_t asked)
+void cache_ask_rows(const struct cache *c, const uint32_t *asked, size_t count)
 {
-    table_ask_item(&c->table, asked);
+    table_ask_items(&c->table, asked, count);
 }
 
 bool cache_guess(const struct cache *c, uint32_t asked, struct bytes *key, struct bytes *value)

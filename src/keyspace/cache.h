@@ -54,10 +54,10 @@ void cache_resize(struct cache *c, size_t size_bytes);
 bool cache_get(struct cache *c, struct bytes key, struct bytes *value);
 
 /* For several rows that are about to be looked for, so that the memory brings them side by side
- * (table.h): cache_ask() of each, then cache_ask_row() of what it returned. Hints: they read
+ * (table.h): cache_ask() of each, then cache_ask_rows() of what it returned. Hints: they read
  * nothing from the store and change nothing. */
 uint32_t cache_ask(const struct cache *c, struct bytes key);
-void cache_ask_row(const struct cache *c, uint32_t asked);
+void cache_ask_rows(const struct cache *c, const uint32_t *asked, size_t count); /* up to 256 */
 /* Most likely the row that was asked for, once it has come; for further hints alone. */
 bool cache_guess(const struct cache *c, uint32_t asked, struct bytes *key, struct bytes *value);
 

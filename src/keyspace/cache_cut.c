@@ -133,14 +133,15 @@ void level_group_rows(struct level *l)
     struct group *groups[UNGROUPED_MAX];
     uint32_t hashes[UNGROUPED_MAX];
     const uint32_t count = l->ungrouped;
+    if (count == 0)
+        return;
     take_ungrouped(l, rows);
     l->ungrouped = 0;
     for (uint32_t i = 0; i < count; i++) {
         hashes[i] = table_hash(group_prefix(row_key(row_of(rows[i]))));
         table_ask(&l->groups, hashes[i]);
     }
-    for (uint32_t i = 0; i < count; i++)
-        table_ask_item(&l->groups, hashes[i]);
+    table_ask_items(&l->groups, hashes, count);
     for (uint32_t i = 0; i < count; i++) {
         const struct bytes prefix = group_prefix(row_key(row_of(rows[i])));
         struct table_slot *slot = table_find(&l->groups, prefix, hashes[i]);

@@ -46,7 +46,7 @@ struct group {
 
 #define GAP_ROWS 8 /* deleted rows in a row that are worth a gap: as much as a seek costs */
 
-#define UNGROUPED_MAX 256 /* rows at once: the memory brings their groups side by side */
+#define UNGROUPED_MAX TABLE_ASK_MAX /* rows at once: the memory brings their groups side by side */
 
 /* Rows that one cut takes, or has taken. */
 struct level {

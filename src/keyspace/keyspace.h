@@ -160,7 +160,7 @@ uint64_t keyspace_next_version(struct keyspace *k);
 void keyspace_row_put(struct keyspace *k, struct bytes key, struct bytes value);
 void keyspace_row_del(struct keyspace *k, struct bytes key);
 
-/* cache_ask() for the row of a key; cache_ask_row() comes next. */
+/* cache_ask() for the row of a key; cache_ask_rows() comes next. */
 uint32_t keyspace_ask(struct keyspace *k, uint32_t db, struct bytes name);
 /* The same for an element of a set, hash or sorted set, there with the place of its score, too, if
  * that is not NULL. Changes *asked, which is its key's, to the element's; false: as far as one can

@@ -160,9 +160,8 @@ void table_ask(const struct table *t, uint32_t hash)
 }
 
 /* By the tag alone one of 50 keys that are not there would seem to be. */
-struct table_node *table_guess(const struct table *t, uint32_t hash)
+static struct table_node *guess_in(const struct table_bucket *b, uint32_t hash)
 {
-    const struct table_bucket *b = bucket_at(t, table_bucket(t, hash));
     for (uint64_t found = candidates(b, hash); found != 0; found &= found - 1) {
         const size_t i = (size_t)__builtin_ctzll(found) / 8;
         if (b->tags[i] == tag_of(hash) &&
@@ -172,6 +171,15 @@ struct table_node *table_guess(const struct table *t, uint32_t hash)
     return NULL;
 }
 
+struct table_node *table_guess(const struct table *t, uint32_t hash)
+{
+    struct table_node *n = NULL;
+    const struct table_bucket *b = bucket_at(t, table_bucket(t, hash));
+    for (; n == NULL && b != NULL; b = more_of(b))
+        n = guess_in(b, hash);
+    return n;
+}
+
 void table_ask_bucket(const struct table *t, size_t bucket)
 {
     const struct table_bucket *b = bucket_at(t, bucket);
@@ -179,11 +187,27 @@ void table_ask_bucket(const struct table *t, size_t bucket)
         __builtin_prefetch(table_node(&b->slots[i]));
 }
 
-void table_ask_item(const struct table *t, uint32_t hash)
+/* One item of seven lies in a bucket behind a full one, which is a third line to wait for. */
+void table_ask_items(const struct table *t, const uint32_t *hashes, size_t count)
 {
-    const struct table_node *n = table_guess(t, hash);
-    if (n != NULL) /* else not there, or in a bucket behind this one */
-        node_ask(n);
+    CHECK(count <= TABLE_ASK_MAX);
+    uint32_t behind[TABLE_ASK_MAX];
+    size_t behind_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct table_bucket *b = bucket_at(t, table_bucket(t, hashes[i]));
+        const struct table_node *n = guess_in(b, hashes[i]);
+        if (n != NULL) {
+            node_ask(n);
+        } else if (b->is_full) {
+            __builtin_prefetch(more_of(b));
+            behind[behind_count++] = hashes[i];
+        }
+    }
+    for (size_t i = 0; i < behind_count; i++) {
+        const struct table_node *n = table_guess(t, behind[i]);
+        if (n != NULL)
+            node_ask(n);
+    }
 }
 
 static size_t size_of(const struct table_bucket *b) /* without more */

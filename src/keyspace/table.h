@@ -89,7 +89,8 @@ void table_set_note(struct table *t, size_t bucket, unsigned note);
 /* Before several are looked for: the memory brings what it is asked for side by side, but what
  * table_find() comes to one after the other. First the buckets of all, then the items in them. */
 void table_ask(const struct table *t, uint32_t hash);
-void table_ask_item(const struct table *t, uint32_t hash);
+#define TABLE_ASK_MAX 256
+void table_ask_items(const struct table *t, const uint32_t *hashes, size_t count);
 /* The first lines of its items, before a walk comes to them. */
 void table_ask_bucket(const struct table *t, size_t bucket);
 /* Key and value lie in the next lines: they come together with the first, not after it. */
@@ -98,7 +99,7 @@ static inline void node_ask(const struct table_node *n)
     __builtin_prefetch(n);
     __builtin_prefetch((const uint8_t *)n + 64);
 }
-/* The item that most likely has this hash, for hints alone; NULL: none that is found at once. */
+/* The item that most likely has this hash, for hints alone; NULL: there is none. */
 struct table_node *table_guess(const struct table *t, uint32_t hash);
 
 /* Adds an item; its key must not be there. hash: table_hash() of it. */

@@ -79,32 +79,28 @@ static void ask_for_keys(struct machine *m, const struct request *r, uint32_t nu
         asked->missing |= (uint32_t)1 << number;
 }
 
-static void note_missing(const struct cache *cache, struct asked *asked, uint32_t i, uint32_t row)
-{
-    if (cache_seems_to_lack(cache, row))
-        asked->missing |= (uint32_t)1 << asked->requests[i];
-}
-
 static void ask_for_rows(struct machine *m, struct asked *asked)
 {
-    struct cache *cache = keyspace_cache(m->keyspace);
-    uint32_t element_count = 0;
-    for (uint32_t i = 0; i < asked->count; i++) {
-        cache_ask_row(cache, asked->rows[i]);
-        note_missing(cache, asked, i, asked->rows[i]);
-    }
-    for (uint32_t i = 0; i < asked->count; i++) {
+    const struct cache *cache = keyspace_cache(m->keyspace);
+    cache_ask_rows(cache, asked->rows, asked->count);
+    for (uint32_t i = 0; i < asked->count && !cache_has_all(cache); i++)
+        if (cache_seems_to_lack(cache, asked->rows[i]))
+            asked->missing |= (uint32_t)1 << asked->requests[i];
+}
+
+/* They take the places of the keys. */
+static void ask_for_elements(struct machine *m, struct asked *asked)
+{
+    const uint32_t key_count = asked->count;
+    asked->count = 0;
+    for (uint32_t i = 0; i < key_count; i++) {
         const struct element *e = &asked->elements[i];
         if (e->name.size > 0 && e->name.size <= AHEAD_NAME_MAX &&
             keyspace_ask_element(m->keyspace, e->name, e->has_score ? &e->score : NULL,
                                  &asked->rows[i])) {
-            asked->requests[element_count] = asked->requests[i];
-            asked->rows[element_count++] = asked->rows[i];
+            asked->requests[asked->count] = asked->requests[i];
+            asked->rows[asked->count++] = asked->rows[i];
         }
-    }
-    for (uint32_t i = 0; i < element_count; i++) {
-        cache_ask_row(cache, asked->rows[i]);
-        note_missing(cache, asked, i, asked->rows[i]);
     }
 }
 
@@ -123,6 +119,8 @@ uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *
         }
         ask_for_keys(m, &r, seen++, &asked);
     } while (seen < AHEAD_REQUESTS && asked.count < AHEAD_ENOUGH && reader_left(&reader) > 0);
+    ask_for_rows(m, &asked);
+    ask_for_elements(m, &asked);
     ask_for_rows(m, &asked);
     arena_reset(&m->arena);
     *missing = asked.missing;

@@ -16,12 +16,12 @@ struct loop;
 struct stand_in;
 
 struct stand_in_options {
-    const char *name;             /* of the thread */
-    struct loop *loop;            /* in which turn() waits */
-    void (*turn)(void *context);  /* a turn, and the wait for what it is to do next */
+    const char *name;            /* of the thread */
+    struct loop *loop;           /* in which turn() waits */
+    void (*turn)(void *context); /* a turn, and the wait for what it is to do next */
     void *context;
-    uint64_t patience_us;         /* it begins when a turn is one to three times so late */
-    int nice;                     /* as urgent_thread() takes it; 0: as all others */
+    uint64_t patience_us; /* it begins when a turn is one to three times so late */
+    int nice;             /* as urgent_thread() takes it; 0: as all others */
 };
 
 /* The main thread has taken the loop when it returns: no turn runs before stand_in_give(). */

@@ -152,9 +152,11 @@ static void stand_in_step(void *context)
 void run_open(struct server *s)
 {
     if (s->config.loops == 2)
-        s->run.stand_in = stand_in_start(&(struct stand_in_options){
-            .name = "data", .loop = s->loop, .turn = stand_in_step, .context = s,
-            .patience_us = PATIENCE_US});
+        s->run.stand_in = stand_in_start(&(struct stand_in_options){.name = "data",
+                                                                    .loop = s->loop,
+                                                                    .turn = stand_in_step,
+                                                                    .context = s,
+                                                                    .patience_us = PATIENCE_US});
 }
 
 void run_close(struct server *s)

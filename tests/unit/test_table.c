@@ -85,6 +85,10 @@ static void check_all(struct world *w)
         if (slot != NULL)
             assert_ptr_equal(table_node(slot), &w->items[i].node);
     }
+    size_t guessed = 0;
+    for (size_t i = 0; i < ITEMS; i++)
+        guessed += table_guess(&w->table, table_hash(key_of(&w->items[i]))) == &w->items[i].node;
+    assert_in_range(guessed, w->count - w->count / 1000, w->count); /* some hashes are equal */
     size_t walked = 0;
     for (size_t bucket = 0; bucket < table_bucket_count(&w->table); bucket++)
         for (size_t place = 0; place < table_bucket_size(&w->table, bucket); place++) {
