@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -70,6 +71,18 @@ static void follow(struct wal_fill *f, const char *dir)
     f->fd = open(path, O_WRONLY | O_CLOEXEC);
 }
 
+/* A look at all names takes as long as a small write. This one may miss what came within the same
+ * tick of the file system's clock. */
+static bool has_changed(struct wal_fill *f, const char *dir)
+{
+    struct stat info;
+    if (stat(dir, &info) != 0)
+        return true;
+    const struct timespec before = f->dir_changed;
+    f->dir_changed = info.st_mtim;
+    return before.tv_sec != info.st_mtim.tv_sec || before.tv_nsec != info.st_mtim.tv_nsec;
+}
+
 static void fill(struct wal_fill *f)
 {
     static const char zeros[PIECE_BYTES];
@@ -99,7 +112,9 @@ void wal_fill_written(struct wal_fill *f, const char *dir, size_t size)
     if (f->unlooked < LOOK_BYTES)
         return;
     f->unlooked = 0;
-    follow(f, dir);
-    if (f->room < LOOK_BYTES && size < LARGE_WRITE_BYTES)
+    const bool is_small = size < LARGE_WRITE_BYTES;
+    if (has_changed(f, dir) || (is_small && f->room < LOOK_BYTES)) /* never fill one that is done */
+        follow(f, dir);
+    if (is_small && f->room < LOOK_BYTES)
         fill(f);
 }

@@ -23,6 +23,7 @@
 
 #include <stddef.h>
 #include <sys/types.h>
+#include <time.h>
 
 struct wal_fill {
     int fd;             /* the newest log file; -1: none */
@@ -31,6 +32,7 @@ struct wal_fill {
     size_t room;        /* zeros that are left, estimated from below */
     size_t unlooked;    /* written since the last look for a newer file */
     size_t fill_bytes;  /* zeros at a time */
+    struct timespec dir_changed; /* as of the last look */
 };
 
 /* file_bytes: about as long a log file gets (the write buffer): no more zeros than that. */
