@@ -40,8 +40,8 @@ struct log_writer {
     struct mailbox *completions;
     pthread_t thread;
     pthread_mutex_t writing; /* who holds it takes jobs out and writes them */
-    bool holds;              /* the consensus half's, as these two: */
-    size_t held_count, held_bytes;
+    bool holds, has_held;    /* the consensus half's: jobs wake nobody; there is such a one, */
+    size_t held_bytes;       /* the last of this size */
     atomic_uint_fast64_t usual_us; /* a queued write, smoothed */
     const struct chaos *chaos; /* NULL: none */
     atomic_bool ending; /* nobody takes completions any more */
@@ -160,7 +160,7 @@ static enum submitted submit_job(void *context, const struct log_job *job, bool 
         return SUBMIT_DONE;
     }
     atomic_fetch_add_explicit(&w->outstanding, 1, memory_order_relaxed);
-    w->held_count++;
+    w->has_held = w->holds;
     w->held_bytes = job->bytes;
     const bool sent = w->holds ? mailbox_leave(w->jobs, job) : mailbox_send(w->jobs, job);
     CHECK(sent); /* the core has at most RAFT_WRITES_MAX outstanding */
@@ -170,13 +170,12 @@ static enum submitted submit_job(void *context, const struct log_job *job, bool 
 void log_writer_hold(struct log_writer *w)
 {
     w->holds = true;
-    w->held_count = 0;
 }
 
 bool log_writer_release(struct log_writer *w, bool is_wanted)
 {
-    const bool was_held = w->holds && w->held_count > 0;
-    w->holds = false;
+    const bool was_held = w->has_held;
+    w->holds = w->has_held = false;
     if (!was_held)
         return false;
     if (is_wanted && atomic_load(&w->outstanding) == 1 && w->held_bytes > 0 &&

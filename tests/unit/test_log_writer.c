@@ -22,6 +22,7 @@ struct place {
     struct log_store *log;
     struct mailbox *inbox;
     struct log_writer *writer;
+    struct chaos chaos;
     struct log_writer_port port;
     struct log_entry entries[WRITES + 1];
     struct log_write writes[WRITES + 1];
@@ -39,6 +40,7 @@ static void place_open(struct place *p)
     log_recovered_clear(&found);
     p->inbox = mailbox_new(sizeof(struct consensus_mail), 128);
     p->writer = log_writer_start(p->log, p->inbox);
+    log_writer_obey(p->writer, &p->chaos);
     p->port = log_writer_port(p->writer);
     for (uint64_t i = 1; i <= WRITES; i++) {
         p->entries[i] = (struct log_entry){.term = 1, .kind = 1, .payload = BYTES("content")};
@@ -55,6 +57,22 @@ static void place_close(struct place *p)
     kv_mem_disk_free(p->disk);
 }
 
+static void await_persisted(struct place *p, uint64_t id)
+{
+    uint64_t newest = 0;
+    while (newest < id) {
+        struct consensus_mail mail;
+        if (mailbox_receive(p->inbox, &mail, 1) == 0) {
+            mailbox_wait(p->inbox);
+            continue;
+        }
+        assert_int_equal(mail.kind, MAIL_PERSISTED);
+        assert_true(mail.id > newest);
+        newest = mail.id;
+    }
+    assert_int_equal(newest, id);
+}
+
 static void persisted_ids_rise_up_to_the_last_and_groups_form(void **state)
 {
     (void)state;
@@ -62,17 +80,7 @@ static void persisted_ids_rise_up_to_the_last_and_groups_form(void **state)
     place_open(&p);
     for (uint64_t i = 1; i <= WRITES; i++)
         assert_int_equal(p.port.submit(p.port.context, &p.jobs[i], false), SUBMIT_QUEUED);
-    uint64_t newest = 0;
-    while (newest < WRITES) {
-        struct consensus_mail mail;
-        if (mailbox_receive(p.inbox, &mail, 1) == 0) {
-            mailbox_wait(p.inbox);
-            continue;
-        }
-        assert_int_equal(mail.kind, MAIL_PERSISTED);
-        assert_true(mail.id > newest);
-        newest = mail.id;
-    }
+    await_persisted(&p, WRITES);
     struct log_writer_stats stats;
     log_writer_stats(p.writer, &stats);
     assert_int_equal(stats.jobs, WRITES);
@@ -142,15 +150,6 @@ static void a_write_in_place_is_durable_at_once_and_mails_nothing(void **state)
 
 /* --- a write that is held for the caller ------------------------------------------------------ */
 
-static void await_persisted(struct place *p, uint64_t id)
-{
-    struct consensus_mail mail = {0};
-    while (mail.id < id)
-        if (mailbox_receive(p->inbox, &mail, 1) == 0)
-            mailbox_wait(p->inbox);
-    assert_int_equal(mail.id, id);
-}
-
 /* Whether job id, of so many bytes, was left to the caller; it is durable afterwards. */
 static bool is_held(struct place *p, uint64_t id, size_t bytes, bool is_wanted)
 {
@@ -196,12 +195,10 @@ static void a_slow_disk_is_left_to_the_thread_until_it_is_quick_again(void **sta
 {
     (void)state;
     struct place p;
-    struct chaos chaos = {0};
     place_open(&p);
-    log_writer_obey(p.writer, &chaos);
-    chaos_slow_disk(&chaos, 40);
+    chaos_slow_disk(&p.chaos, 40);
     is_held(&p, 1, 100, false);
-    chaos_slow_disk(&chaos, 0);
+    chaos_slow_disk(&p.chaos, 0);
     assert_false(is_held(&p, 2, 100, true));
     write_until_held(&p, 3);
     place_close(&p);
@@ -211,10 +208,8 @@ static void a_write_behind_another_one_is_not_held(void **state)
 {
     (void)state;
     struct place p;
-    struct chaos chaos = {0};
     place_open(&p);
-    log_writer_obey(p.writer, &chaos);
-    chaos_slow_disk(&chaos, 200);
+    chaos_slow_disk(&p.chaos, 200);
     assert_int_equal(p.port.submit(p.port.context, &p.jobs[1], false), SUBMIT_QUEUED);
     assert_false(is_held(&p, 2, 100, true));
     place_close(&p);
