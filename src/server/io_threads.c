@@ -2,7 +2,7 @@
  *
  *   data loop                                     I/O thread
  *     stream_write -> out, ORDER_WRITE   --+
- *     stream_read took all, ORDER_READ   --+->    writes out, then reads when the socket has bytes
+ *     stream_read took all, BUFFER_AWAY  --+->    writes out; reads when the socket has bytes
  *     tell(owner, IO_INPUT)             <--+--    in is full, or has what there was
  */
 
@@ -36,7 +36,7 @@
 
 enum order {
     ORDER_OPEN = 1 << 0,
-    ORDER_READ = 1 << 1,  /* the input comes with it */
+    ORDER_READ = 1 << 1,  /* the input, which it awaited, is back */
     ORDER_WRITE = 1 << 2, /* the output comes with it */
     ORDER_RETURN = 1 << 3,
     ORDER_CLOSE = 1 << 4,
@@ -45,7 +45,9 @@ enum order {
 #define NEWS_FAILED (1u << 30) /* writing failed, or the client reset the connection */
 #define NEWS_CLOSED (1u << 31) /* the thread has forgotten the link */
 
-enum output { OUTPUT_HERE, OUTPUT_AWAY, OUTPUT_AWAITED }; /* as the data loop sees it */
+/* Where a link's input or output is, as the data loop sees it. It goes back to whom fills it
+ * without a word, unless that side has found it missing: a word may cost a wake. */
+enum buffer { BUFFER_HERE, BUFFER_AWAY, BUFFER_AWAITED };
 
 struct io_link {
     struct io_thread *thread;
@@ -61,12 +63,13 @@ struct io_link {
     struct buf in;
     ssize_t end; /* behind in: STREAM_ENDED, STREAM_BROKEN; STREAM_AGAIN: no end yet */
 
-    struct buf out;     /* of whom has the output */
-    atomic_uint output; /* enum output */
+    struct buf out; /* of whom has the output */
+
+    atomic_uint input, output; /* enum buffer */
 
     /* the thread's */
     struct stream socket;
-    bool wants_input, writes, is_readable, is_ending, lingers;
+    bool writes, is_readable, is_ending, is_closed, lingers;
     uint64_t linger_until_us;
     struct queue_node lingering_node;
 };
@@ -177,7 +180,7 @@ static void end_output(struct io_thread *t, struct io_link *l)
     if (l->out.capacity > BUFFER_KEPT)
         buf_clear(&l->out);
     buf_reset(&l->out);
-    if (atomic_exchange(&l->output, OUTPUT_HERE) == OUTPUT_AWAITED)
+    if (atomic_exchange(&l->output, BUFFER_HERE) == BUFFER_AWAITED)
         note(&t->telling, l, IO_ROOM);
 }
 
@@ -198,6 +201,13 @@ static void write_output(struct io_thread *t, struct io_link *l)
         end_output(t, l);
 }
 
+/* false: the data loop has it, and will order a read when it gives it back. */
+static bool claim_input(struct io_link *l)
+{
+    unsigned seen = BUFFER_HERE;
+    return !atomic_compare_exchange_strong(&l->input, &seen, BUFFER_AWAITED) && seen == BUFFER_AWAY;
+}
+
 /* The kernel tells of new bytes, not of those that were left: a socket is empty when a read got
  * less than it asked for. In TLS, where a read is one of records, only when it got nothing; so it
  * is with the end, which may have come together with bytes. */
@@ -212,7 +222,7 @@ static void read_input(struct io_thread *t, struct io_link *l)
     if (got > 0)
         buf_append(&l->in, t->buffer, (size_t)got);
     l->is_readable = l->is_ending || l->socket.tls != NULL || (size_t)got == sizeof(t->buffer);
-    l->wants_input = false;
+    atomic_store(&l->input, l->is_readable ? BUFFER_AWAITED : BUFFER_HERE);
     note(&t->telling, l, got > 0 ? IO_INPUT : IO_INPUT | IO_HUNG_UP);
 }
 
@@ -255,7 +265,7 @@ static void serve(struct io_thread *t, struct io_link *l)
     CHECK(l->thread == self);
     if (l->writes)
         write_output(t, l);
-    if (l->wants_input && l->is_readable)
+    if (l->is_readable && !l->is_closed && claim_input(l))
         read_input(t, l);
 }
 
@@ -264,19 +274,17 @@ static void watch(struct io_thread *t, struct io_link *l)
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = l};
     if (epoll_ctl(t->poll_fd, EPOLL_CTL_ADD, l->socket.fd, &event) != 0)
         note(&t->telling, l, NEWS_FAILED);
-    l->wants_input = l->is_readable = true;
+    l->is_readable = true;
 }
 
 static void obey(struct io_thread *t, struct io_link *l, unsigned orders)
 {
     if (orders & ORDER_OPEN)
         watch(t, l);
-    if (orders & ORDER_READ)
-        l->wants_input = true;
     if (orders & ORDER_WRITE)
         l->writes = true;
     if (orders & ORDER_CLOSE)
-        l->wants_input = false;
+        l->is_closed = true;
     serve(t, l);
     if (orders & ORDER_CLOSE) {
         linger(t, l);
@@ -292,7 +300,7 @@ static void on_event(struct io_thread *t, struct io_link *l, uint32_t events)
         l->is_ending = true;
     if (l->is_ending || (events & EPOLLIN))
         l->is_readable = true;
-    if (l->is_ending && !l->wants_input && !l->lingers)
+    if (l->is_ending && !l->is_closed && !claim_input(l))
         note(&t->telling, l, events & EPOLLERR ? IO_HUNG_UP | NEWS_FAILED : IO_HUNG_UP);
     serve(t, l);
     if (l->lingers)
@@ -501,7 +509,7 @@ void io_threads_give(struct io_threads *io)
             struct io_link *l = t->giving.of[j].link;
             t->giving.of[j].what = l->orders;
             if (l->orders & ORDER_WRITE)
-                atomic_store_explicit(&l->output, l->awaits_room ? OUTPUT_AWAITED : OUTPUT_AWAY,
+                atomic_store_explicit(&l->output, l->awaits_room ? BUFFER_AWAITED : BUFFER_AWAY,
                                       memory_order_relaxed);
             l->orders = 0;
             l->awaits_room = false;
@@ -530,13 +538,14 @@ static ssize_t link_read(struct stream *s, void *to, size_t size)
     if (l->in.capacity > BUFFER_KEPT)
         buf_clear(&l->in);
     l->has_input = false;
-    order(l, ORDER_READ);
+    if (atomic_exchange(&l->input, BUFFER_AWAY) == BUFFER_AWAITED)
+        order(l, ORDER_READ);
     return (ssize_t)got;
 }
 
 static bool has_output(const struct io_link *l)
 {
-    return atomic_load_explicit(&l->output, memory_order_acquire) == OUTPUT_HERE;
+    return atomic_load_explicit(&l->output, memory_order_acquire) == BUFFER_HERE;
 }
 
 static ssize_t link_write(struct stream *s, const void *from, size_t size)
@@ -577,6 +586,7 @@ void io_link_open(struct io_threads *io, struct stream *stream, void *owner)
     l->owner = owner;
     l->socket = *stream;
     l->end = STREAM_AGAIN;
+    atomic_init(&l->input, BUFFER_AWAY);
     stream->ops = &ops;
     stream->link = l;
     stream->has_more = false;
@@ -608,9 +618,9 @@ bool io_link_await(struct io_link *l)
         l->awaits_room = true;
         return true;
     }
-    unsigned away = OUTPUT_AWAY;
-    return atomic_compare_exchange_strong(&l->output, &away, OUTPUT_AWAITED) ||
-           away == OUTPUT_AWAITED;
+    unsigned away = BUFFER_AWAY;
+    return atomic_compare_exchange_strong(&l->output, &away, BUFFER_AWAITED) ||
+           away == BUFFER_AWAITED;
 }
 
 bool io_link_has_hung_up(const struct io_link *l)
