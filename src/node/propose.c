@@ -25,6 +25,7 @@
 #define CLOSE_REQUESTS 1024
 #define FEW_REQUESTS 4            /* with less outstanding there is nothing to gain by waiting */
 #define WINDOW_MAX 16             /* own blocks under way on slow networks */
+#define ROUND_US_MAX 2000 /* with a window of one batch, a round takes less as a rule */
 #define NAP_FEW 6                 /* clients that are missing: each may be the last one */
 #define NAP_US_MAX 150
 #define BYTES_IN_FLIGHT_MAX ((uint64_t)64 << 20)
@@ -384,11 +385,20 @@ uint64_t shard_nap_us(const struct shard *s)
     const uint32_t here = b == NULL ? 0 : b->count;
     const bool reads = s->read_open != NULL || s->read_round != NULL ||
                        s->reads != s->reads_then[0]; /* those want their answers at once */
-    if (s->is_alone || reads || s->sealed_count > 0)
+    if (reads || s->sealed_count > 0)
         return 0;
     if (s->now_us >= l->until_us || here + NAP_FEW > l->count)
         return 0;
     return MIN(NAP_US_MAX, (uint64_t)(l->count - here) * l->pace_ns / 1000);
+}
+
+uint64_t shard_round_end_us(const struct shard *s)
+{
+    if (s->sealed_count == 0 || batch_window(s) > 1 || s->sealed_requests < FEW_REQUESTS)
+        return 0;
+    if (s->sealed_bytes >= CLOSE_BYTES / 4 || s->sealed_requests >= CLOSE_REQUESTS / 4)
+        return 0; /* a few such clients fill a batch, which goes at once */
+    return first_sealed(s)->sealed_us + ROUND_US_MAX;
 }
 
 void propose_settle(struct shard *s, struct batch *b)

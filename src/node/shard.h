@@ -164,6 +164,9 @@ uint64_t shard_turn(struct shard *s);
  * by one, and to be woken by each costs them and this node more than to look again when those that
  * are missing should be there. 0: wait as ever. */
 uint64_t shard_nap_us(const struct shard *s);
+/* Until when (boot_us) a few more writes are not worth a wake: they would wait for the batch in
+ * flight, whose end comes by mail, usually sooner. 0: they are. */
+uint64_t shard_round_end_us(const struct shard *s);
 
 /* Whether clients of this node want to hear at once of what others write, beside those that are
  * blocked: who subscribed, who tracks keys. */

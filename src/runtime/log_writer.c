@@ -44,6 +44,7 @@ struct log_writer {
     size_t held_bytes;       /* the last of this size */
     atomic_uint_fast64_t usual_us; /* a queued write, smoothed */
     const struct chaos *chaos; /* NULL: none */
+    atomic_bool spares; /* its callers: they do no job in place */
     atomic_bool ending; /* nobody takes completions any more */
     atomic_uint outstanding; /* submitted, not yet written: 0 = the thread leaves the store alone */
     atomic_uint_fast64_t job_count, syncs, in_place, last_us, max_us;
@@ -154,7 +155,8 @@ static enum submitted submit_job(void *context, const struct log_job *job, bool 
     struct log_writer *w = context;
     CHECK(job->id != 0);
     atomic_fetch_add(&w->job_count, 1);
-    if (in_place && atomic_load_explicit(&w->outstanding, memory_order_acquire) == 0) {
+    if (in_place && !atomic_load_explicit(&w->spares, memory_order_relaxed) &&
+        atomic_load_explicit(&w->outstanding, memory_order_acquire) == 0) {
         write_all(w, job->write, 1);
         atomic_fetch_add(&w->in_place, 1);
         return SUBMIT_DONE;
@@ -165,6 +167,11 @@ static enum submitted submit_job(void *context, const struct log_job *job, bool 
     const bool sent = w->holds ? mailbox_leave(w->jobs, job) : mailbox_send(w->jobs, job);
     CHECK(sent); /* the core has at most RAFT_WRITES_MAX outstanding */
     return SUBMIT_QUEUED;
+}
+
+void log_writer_spare(struct log_writer *w, bool spares)
+{
+    atomic_store_explicit(&w->spares, spares, memory_order_relaxed);
 }
 
 void log_writer_hold(struct log_writer *w)

@@ -28,6 +28,8 @@ void log_writer_obey(struct log_writer *w, const struct chaos *chaos);
 void log_writer_stop(struct log_writer *w);
 
 struct log_writer_port log_writer_port(struct log_writer *w);
+/* While true, submit() does no job in place: its caller has other work. By any thread. */
+void log_writer_spare(struct log_writer *w, bool spares);
 
 /* These two as submit(): by whom has taken the consensus half. Between them a job wakes nobody.
  * true, only if is_wanted: there is one job, a small one with entries, and the disk has been quick

@@ -27,6 +27,7 @@
 #include "runtime/loop.h"
 
 #define EVENTS_MAX 128
+#define NEWS_GATHERED 32   /* of one thread: worth waking a data loop that dozes */
 #define BUFFER_KEPT 1024   /* bytes that an idle link keeps each way */
 #define LINGER_US 10000000 /* a client that takes none of its last replies for so long has gone */
 #define LINGER_LOOK_MS 100
@@ -119,7 +120,7 @@ struct io_threads {
     uint64_t cpu_us, looked_us; /* of all, at the last look */
     uint64_t clients;           /* of all threads */
     struct notes taken;
-    atomic_bool sleeps; /* the data loop */
+    atomic_size_t wakes_at; /* the data loop sleeps until a thread has so many news; 0: awake */
 };
 
 static _Thread_local const struct io_thread *self; /* NULL: the data loop */
@@ -321,7 +322,9 @@ static void tell_data_loop(struct io_thread *t)
     if (t->telling.count == 0)
         return;
     channel_put(&t->news, &t->telling);
-    if (atomic_load(&t->all->sleeps) && atomic_exchange(&t->all->sleeps, false))
+    const size_t wakes_at = atomic_load(&t->all->wakes_at);
+    if (wakes_at > 0 && atomic_load(&t->news.count) >= wakes_at &&
+        atomic_exchange(&t->all->wakes_at, 0) > 0)
         loop_wake(t->all->loop);
 }
 
@@ -469,13 +472,14 @@ void io_threads_free(struct io_threads *io)
     free(io);
 }
 
-bool io_threads_sleep(struct io_threads *io)
+bool io_threads_sleep(struct io_threads *io, bool dozes)
 {
     if (io->started == 0)
         return true;
-    atomic_store(&io->sleeps, true);
+    const size_t wakes_at = dozes ? NEWS_GATHERED : 1;
+    atomic_store(&io->wakes_at, wakes_at);
     for (size_t i = 0; i < io->started; i++)
-        if (atomic_load(&io->threads[i]->news.count) > 0)
+        if (atomic_load(&io->threads[i]->news.count) >= wakes_at)
             return false;
     return true;
 }
@@ -483,7 +487,7 @@ bool io_threads_sleep(struct io_threads *io)
 void io_threads_awake(struct io_threads *io)
 {
     if (io->started > 0)
-        atomic_store(&io->sleeps, false);
+        atomic_store(&io->wakes_at, 0);
 }
 
 /* --- the data loop: links --------------------------------------------------------------------- */

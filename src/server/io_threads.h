@@ -63,8 +63,9 @@ void io_threads_adapt(struct io_threads *io, uint64_t now_us, bool are_all);
 void io_threads_take(struct io_threads *io);
 /* Hands over what the streams took since the last time. */
 void io_threads_give(struct io_threads *io);
-/* Before the data loop waits: false = something has come, do not. Afterwards: awake. */
-bool io_threads_sleep(struct io_threads *io);
+/* Before the data loop waits: false = something has come, do not. Afterwards: awake. One that dozes
+ * is woken only by news of many clients: it must wake soon by itself. */
+bool io_threads_sleep(struct io_threads *io, bool dozes);
 void io_threads_awake(struct io_threads *io);
 
 /* The thread with the fewest connections takes the socket; stream reads and writes through it. */

@@ -625,6 +625,11 @@ void node_write_log(struct node *n)
     log_writer_write_held(n->log_writer);
 }
 
+void node_set_busy(struct node *n, bool is_busy)
+{
+    log_writer_spare(n->log_writer, is_busy);
+}
+
 void node_run_workers(struct node *n)
 {
     workers_client_run(n->data_work);

@@ -57,6 +57,8 @@ struct consensus_turned {
 struct consensus_turned node_consensus_turn(struct node *n, bool may_write);
 /* Writes and syncs what that turn has for the log. It touches neither half; it may take long. */
 void node_write_log(struct node *n);
+/* While the data loop is busy, a single voter too leaves its syncs to the log writer (D22). */
+void node_set_busy(struct node *n, bool is_busy);
 /* Completed work of the data loop. */
 void node_run_workers(struct node *n);
 /* Before the data loop waits: false = something has come, do not. Afterwards: awake. */

@@ -64,16 +64,33 @@ static bool is_to_end(const struct server *s)
 
 /* --- a step ----------------------------------------------------------------------------------- */
 
-/* false: something has come, do not wait. */
-static bool server_sleep(struct server *s)
+static bool clients_only_write(const struct server *s)
 {
+    return s->now_us >= s->run.asked_us + CONSENSUS_LATELY_US;
+}
+
+/* Until when what the I/O threads read can gather; 0: it cannot. */
+static uint64_t doze_end_us(const struct server *s)
+{
+    if (!s->io_load.is_high || s->shard == NULL || !clients_only_write(s))
+        return 0;
+    const uint64_t end_us = shard_round_end_us(s->shard);
+    return end_us > s->now_us ? end_us : 0;
+}
+
+/* Until when the loop may wait; 0: something has come. */
+static uint64_t server_sleep(struct server *s)
+{
+    const uint64_t doze_us = doze_end_us(s);
     if (s->shard != NULL)
         shard_listen(s->shard, s->pubsub.subscriptions > 0 || s->tracking.clients > 0 ||
                                    !queue_is_empty(&s->feeds));
     const bool node = node_sleep(s->node);
     const bool guest = s->guest.turn == NULL || s->guest.sleep(s->guest.context);
-    const bool io = io_threads_sleep(s->io);
-    return node && guest && io;
+    const bool io = io_threads_sleep(s->io, doze_us > 0);
+    if (!(node && guest && io))
+        return 0;
+    return doze_us > 0 ? MIN(s->run.due_us, doze_us) : s->run.due_us;
 }
 
 static void server_awake(struct server *s)
@@ -88,8 +105,7 @@ static void server_awake(struct server *s)
 static bool may_write(const struct server *s)
 {
     return s->run.stand_in != NULL && !s->run.is_stood_in && !s->is_stopping &&
-           !s->io_load.is_high && queue_is_empty(&s->ready) &&
-           s->now_us >= s->run.asked_us + CONSENSUS_LATELY_US;
+           !s->io_load.is_high && queue_is_empty(&s->ready) && clients_only_write(s);
 }
 
 /* false: it took so long that the stand-in has done steps. */
@@ -122,9 +138,11 @@ static bool turn_consensus(struct server *s, bool is_idle)
 static void step(struct server *s)
 {
     struct run *r = &s->run;
-    if (s->shard != NULL && r->due_us != 0)
+    node_set_busy(s->node, s->io_load.is_high);
+    /* A single voter that reads its sockets itself is a sixth slower with naps. */
+    if (s->shard != NULL && r->due_us != 0 && (!s->status.is_alone || s->io_load.is_high))
         loop_nap(shard_nap_us(s->shard));
-    loop_wait(s->loop, server_sleep(s) ? r->due_us : 0);
+    loop_wait(s->loop, server_sleep(s));
     server_awake(s);
     if (!turn_consensus(s, r->due_us != 0))
         return;

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from avow import Client, Cluster, Node, fresh_seed, patience
 from bad_disk_tests import log_count, with_bad_disks
 from http_tests import HttpCluster, order
-from shim import HANG, LIE, SYNC
+from shim import HANG, LIE, SYNC, BadDisk
 from snapshot_tests import wait_for
 
 QUIET_SECONDS = 0.06  # three times CONSENSUS_LATELY_US
@@ -56,6 +56,29 @@ def with_one_thread_no_sync_is_in_place() -> None:
         make_quick(cluster)
         assert syncs_in_place(cluster, (cluster.leader(), "INCR n")) == [0, 0]
     with_bad_disks(scenario, options=["--loops", "1"])
+
+
+def a_single_voter_with_io_threads_reads_while_it_syncs() -> None:
+    options = ["--io-threads", "1", "--io-threads-load", "0"]
+    with Cluster(1, namespaces=False, options=options) as cluster, ThreadPoolExecutor(1) as pool:
+        node = cluster.nodes[0]
+        node.disk = BadDisk(node, False)
+        cluster.form()
+        make_quick(cluster)
+        assert syncs_in_place(cluster, (node, "INCR n"))[0] >= 500
+        node.call("CONFIG", "SET", "io-threads", 3)
+        wait_for("no I/O thread is at work", lambda: node.info("server")["io_threads_active"] == "1", 10)
+        assert syncs_in_place(cluster, (node, "INCR n"))[0] == 0
+        batches = int(node.info("raft")["raft_batches"])
+        node.disk.set(HANG, SYNC, "log/")
+        try:
+            written = pool.submit(node.call, "INCR", "n")
+            wait_for("the write has not come", lambda: int(node.info("raft")["raft_batches"]) > batches, 10)
+            assert node.call("GET", "n") == b"1000"
+            assert not written.done()
+        finally:
+            node.disk.heal()
+        assert written.result() == 1001
 
 
 def hang_in_place(cluster: Cluster, victim: Node, meanwhile) -> bool:
@@ -136,5 +159,5 @@ def the_threads_change_places_again_and_again() -> None:
 TESTS = [
     only_who_has_nothing_but_writes_syncs_in_place, with_one_thread_no_sync_is_in_place,
     clients_are_served_while_a_sync_in_place_hangs, a_node_begins_to_stop_while_its_sync_hangs,
-    the_threads_change_places_again_and_again,
+    the_threads_change_places_again_and_again, a_single_voter_with_io_threads_reads_while_it_syncs,
 ]

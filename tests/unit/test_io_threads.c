@@ -62,7 +62,7 @@ static void wait_for(struct world *w, unsigned news)
     const uint64_t deadline_us = clock_boot_us() + LONG_US;
     while ((w->news & news) == 0 && clock_boot_us() < deadline_us) {
         io_threads_give(w->io);
-        loop_wait(w->loop, io_threads_sleep(w->io) ? deadline_us : 0);
+        loop_wait(w->loop, io_threads_sleep(w->io, false) ? deadline_us : 0);
         io_threads_awake(w->io);
         io_threads_take(w->io);
     }
@@ -117,6 +117,59 @@ static void bytes_go_both_ways_and_the_end_comes_last(void **state)
 }
 
 /* What a client does not take stays with the connection, but for LINK_BYTES_MAX. */
+/* The second request comes before, while and after the data loop takes the first. */
+static void what_comes_while_the_input_is_here_is_read_afterwards(void **state)
+{
+    (void)state;
+    struct world w;
+    char to[16];
+    begin(&w, 1);
+    for (uint64_t round = 0; round < 2000; round++) {
+        assert_int_equal(send(w.client, "a", 1, 0), 1);
+        wait_for(&w, IO_INPUT);
+        assert_int_equal(send(w.client, "bb", 2, 0), 2);
+        loop_nap(round % 4 == 0 ? round / 10 : 0);
+        assert_int_equal(stream_read(&w.stream, to, sizeof(to)), 1);
+        wait_for(&w, IO_INPUT);
+        assert_int_equal(stream_read(&w.stream, to, sizeof(to)), 2);
+    }
+    end(&w);
+}
+
+static void one_client_does_not_keep_a_loop_from_dozing_and_many_do(void **state)
+{
+    (void)state;
+    enum { MANY = 64 };
+    struct world w;
+    struct stream streams[MANY];
+    int clients[MANY];
+    begin(&w, 1);
+    io_threads_give(w.io);
+    assert_int_equal(send(w.client, "a", 1, 0), 1);
+    const uint64_t deadline_us = clock_boot_us() + LONG_US;
+    while (io_threads_sleep(w.io, false) && clock_boot_us() < deadline_us)
+        loop_wait(w.loop, deadline_us);
+    assert_true(io_threads_sleep(w.io, true));
+    for (int i = 0; i < MANY; i++) {
+        int ends[2];
+        assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+        clients[i] = ends[0];
+        assert_int_equal(send(clients[i], "a", 1, 0), 1);
+        stream_tcp_init(&streams[i], ends[1]);
+        io_link_open(w.io, &streams[i], &w);
+    }
+    io_threads_give(w.io);
+    while (io_threads_sleep(w.io, true) && clock_boot_us() < deadline_us)
+        loop_wait(w.loop, deadline_us);
+    assert_true(clock_boot_us() < deadline_us);
+    io_threads_awake(w.io);
+    for (int i = 0; i < MANY; i++) {
+        stream_close(&streams[i]);
+        close(clients[i]);
+    }
+    end(&w);
+}
+
 static void a_full_link_takes_no_more_until_there_is_room(void **state)
 {
     (void)state;
@@ -210,7 +263,7 @@ static void a_closed_link_hears_nothing_of_a_socket_that_lives_on(void **state)
         io_threads_take(w.io);
     assert_int_equal(shutdown(w.client, SHUT_WR), 0);
     loop_nap(50000);
-    assert_true(io_threads_sleep(w.io)); /* no news */
+    assert_true(io_threads_sleep(w.io, false)); /* no news */
     close(copy);
     end(&w);
 }
@@ -230,6 +283,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(bytes_go_both_ways_and_the_end_comes_last),
+        cmocka_unit_test(what_comes_while_the_input_is_here_is_read_afterwards),
+        cmocka_unit_test(one_client_does_not_keep_a_loop_from_dozing_and_many_do),
         cmocka_unit_test(a_full_link_takes_no_more_until_there_is_room),
         cmocka_unit_test(a_stream_comes_back_with_all_that_was_under_way),
         cmocka_unit_test(a_link_that_is_leaving_reads_nothing_more),

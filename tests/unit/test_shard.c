@@ -126,12 +126,14 @@ static void the_next_batch_waits_for_those_who_come_back(void **state)
     assert_int_equal(w.batches_seen, before + 1);
     assert_int_equal(w.last_count, 8);
     assert_int_equal(shard_nap_us(w.shard), 0); /* its commit wakes us */
+    assert_in_range(shard_round_end_us(w.shard), w.now_us + 1, w.now_us + 2000);
     sw_append(&w, 10);
     sw_commit(&w, w.log_count);
     sw_mail(&w, 10);
     w.now_us += 250;
     sw_turn(&w);
     assert_in_range(shard_nap_us(w.shard), 5, 80); /* until half of them are there */
+    assert_int_equal(shard_round_end_us(w.shard), 0);
     struct sw_request read = {0};
     sw_read(&w, &read, "GET n");
     assert_int_equal(shard_nap_us(w.shard), 0);
