@@ -1,12 +1,14 @@
-/* mailbox.c -- a ring of messages behind a mutex, and an eventfd for the receiver that sleeps.
+/* mailbox.c -- a ring of messages behind a mutex, and an eventfd or a semaphore for the receiver
+ * that sleeps.
  *
- * Who wakes it says so under the mutex and writes to the eventfd behind it. So a receiver that has
- * found the message by itself may be woken once more, for nothing; never too seldom. */
+ * Who wakes it says so under the mutex and does it behind it. So a receiver that has found the
+ * message by itself may be woken once more, for nothing; never too seldom. */
 
 #include "base/mailbox.h"
 
 #include <errno.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -21,8 +23,9 @@ struct mailbox {
     size_t message_size, capacity;
     size_t first;         /* position of the oldest message */
     atomic_size_t count;  /* changed under the mutex, looked at without it */
-    enum receiver receiver; /* unless AWAKE it waits for the eventfd */
-    int fd;
+    enum receiver receiver; /* unless AWAKE it waits for fd, or for wakes */
+    int fd;                 /* -1: it has no loop */
+    sem_t wakes;
     uint8_t *messages;
 };
 
@@ -38,7 +41,7 @@ static void unlock(struct mailbox *m)
     CHECK(outcome == 0);
 }
 
-struct mailbox *mailbox_new(size_t message_size, size_t capacity)
+struct mailbox *mailbox_new_blocking(size_t message_size, size_t capacity)
 {
     CHECK(message_size > 0);
     CHECK(capacity > 0);
@@ -48,6 +51,15 @@ struct mailbox *mailbox_new(size_t message_size, size_t capacity)
     m->message_size = message_size;
     m->capacity = capacity;
     m->messages = xcalloc(capacity, message_size);
+    m->fd = -1;
+    if (sem_init(&m->wakes, 0, 0) != 0)
+        panic("sem_init: %s", strerror(errno));
+    return m;
+}
+
+struct mailbox *mailbox_new(size_t message_size, size_t capacity)
+{
+    struct mailbox *m = mailbox_new_blocking(message_size, capacity);
     m->fd = eventfd(0, EFD_CLOEXEC);
     if (m->fd < 0)
         panic("eventfd: %s", strerror(errno));
@@ -58,14 +70,21 @@ void mailbox_free(struct mailbox *m)
 {
     if (m == NULL)
         return;
-    close(m->fd);
+    if (m->fd >= 0)
+        close(m->fd);
+    sem_destroy(&m->wakes);
     pthread_mutex_destroy(&m->mutex);
     free(m->messages);
     free(m);
 }
 
-static void wake(const struct mailbox *m)
+static void wake(struct mailbox *m)
 {
+    if (m->fd < 0) {
+        const int outcome = sem_post(&m->wakes);
+        CHECK(outcome == 0);
+        return;
+    }
     const uint64_t one = 1;
     ssize_t written;
     do
@@ -167,6 +186,7 @@ size_t mailbox_count(struct mailbox *m)
 
 int mailbox_fd(const struct mailbox *m)
 {
+    CHECK(m->fd >= 0);
     return m->fd;
 }
 
@@ -206,9 +226,9 @@ void mailbox_awake(struct mailbox *m)
 
 void mailbox_wait(struct mailbox *m)
 {
-    uint64_t wakes;
+    CHECK(m->fd < 0);
     if (mailbox_sleep(m))
-        while (read(m->fd, &wakes, sizeof(wakes)) < 0 && errno == EINTR)
+        while (sem_wait(&m->wakes) != 0 && errno == EINTR)
             ;
     mailbox_awake(m);
 }

@@ -1,7 +1,7 @@
 /* mailbox.h -- a bounded queue of fixed-size messages between two threads (or two halves of one).
  *
  * Messages are copied in and out. A full mailbox refuses: nobody ever waits for one. The receiver
- * may sleep on mailbox_fd(), in its event loop, or in mailbox_wait(); a sender writes to the fd
+ * may sleep on mailbox_fd(), in its event loop, or in mailbox_wait(); a sender wakes it
  * only when the receiver has said, by mailbox_sleep(), that it is about to sleep: a wake costs some
  * 7 us, so a busy receiver is not woken. Several senders may share a mailbox; there is one
  * receiver. */
@@ -13,8 +13,10 @@
 
 struct mailbox;
 
-/* capacity in messages. */
+/* capacity in messages. The receiver of the first watches mailbox_fd(); that of the second calls
+ * mailbox_wait(), which takes no descriptor. */
 struct mailbox *mailbox_new(size_t message_size, size_t capacity);
+struct mailbox *mailbox_new_blocking(size_t message_size, size_t capacity);
 void mailbox_free(struct mailbox *m);
 
 /* Copies the message in; false, and nothing happens, when the mailbox is full. */
@@ -52,8 +54,7 @@ bool mailbox_is_asleep(struct mailbox *m);
 /* The receiver is awake: sends stay silent until the next mailbox_sleep(). */
 void mailbox_awake(struct mailbox *m);
 
-/* For a receiver without a loop: returns when there may be messages. Then nothing else may watch
- * mailbox_fd(). */
+/* For a receiver without a loop: returns when there may be messages. */
 void mailbox_wait(struct mailbox *m);
 
 #endif

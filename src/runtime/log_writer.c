@@ -208,7 +208,7 @@ struct log_writer *log_writer_start(struct log_store *log, struct mailbox *compl
     struct log_writer *w = xcalloc(1, sizeof(*w));
     w->log = log;
     w->completions = completions;
-    w->jobs = mailbox_new(sizeof(struct log_job), JOBS_MAX);
+    w->jobs = mailbox_new_blocking(sizeof(struct log_job), JOBS_MAX);
     pthread_mutex_init(&w->writing, NULL);
     thread_start(&w->thread, "log-writer", run, w);
     return w;

@@ -90,7 +90,7 @@ struct workers *workers_start(void (*after_job)(enum worker worker))
         for (int i = 0; i < kinds[worker].threads; i++, t++) {
             t->worker = worker;
             t->after_job = after_job;
-            t->orders = mailbox_new(sizeof(struct order), JOBS_MAX + 1);
+            t->orders = mailbox_new_blocking(sizeof(struct order), JOBS_MAX + 1);
             thread_start(&t->id, kinds[worker].name, run, t);
         }
     }

@@ -193,9 +193,8 @@ static void sleep_in_loop(struct mailbox *m)
 
 /* Each sender's letters arrive complete and in its order; the receiver sleeps whenever it can, so a
  * lost wake would end in the timeout. */
-static void lose_nothing(void (*sleep_until_woken)(struct mailbox *m))
+static void lose_nothing(struct mailbox *m, void (*sleep_until_woken)(struct mailbox *m))
 {
-    struct mailbox *m = mailbox_new(sizeof(struct letter), 64);
     struct sender senders[SENDERS];
     for (uint32_t i = 0; i < SENDERS; i++) {
         senders[i] = (struct sender){.m = m, .number = i};
@@ -215,15 +214,16 @@ static void lose_nothing(void (*sleep_until_woken)(struct mailbox *m))
     for (size_t i = 0; i < SENDERS; i++)
         pthread_join(senders[i].thread, NULL);
     assert_int_equal(mailbox_count(m), 0);
-    is_woken(m, 0);               /* the last wake may have come late, */
-    assert_false(is_woken(m, 0)); /* and no other is left over: an idle receiver would spin */
-    mailbox_free(m);
 }
 
 static void threads_lose_no_message_and_no_wake(void **state)
 {
     (void)state;
-    lose_nothing(sleep_in_loop);
+    struct mailbox *m = mailbox_new(sizeof(struct letter), 64);
+    lose_nothing(m, sleep_in_loop);
+    is_woken(m, 0);               /* the last wake may have come late, */
+    assert_false(is_woken(m, 0)); /* and no other is left over: an idle receiver would spin */
+    mailbox_free(m);
 }
 
 /* and one without. */
@@ -231,8 +231,10 @@ static void a_thread_may_wait_in_the_mailbox_itself(void **state)
 {
     (void)state;
     alarm(WAKE_TIMEOUT_MS / 1000 * 6);
-    lose_nothing(mailbox_wait);
+    struct mailbox *m = mailbox_new_blocking(sizeof(struct letter), 64);
+    lose_nothing(m, mailbox_wait);
     alarm(0);
+    mailbox_free(m);
 }
 
 int main(void)

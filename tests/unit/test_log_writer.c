@@ -38,7 +38,7 @@ static void place_open(struct place *p)
     if (log_store_open(&options, &p->log, &found, &e) != STATUS_OK)
         fail_msg("%s", e.text);
     log_recovered_clear(&found);
-    p->inbox = mailbox_new(sizeof(struct consensus_mail), 128);
+    p->inbox = mailbox_new_blocking(sizeof(struct consensus_mail), 128);
     p->writer = log_writer_start(p->log, p->inbox);
     log_writer_obey(p->writer, &p->chaos);
     p->port = log_writer_port(p->writer);
