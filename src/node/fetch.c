@@ -1,7 +1,9 @@
 /* fetch.c -- rows that are on the disk alone, read by several threads before they are needed
  * (ARCHITECTURE §7): the data loop waits for none of them.
  *
- *   what lacks rows --> a job for each (WORKER_READ) --> into the cache; who waits is told
+ *   what lacks rows --> a job for each --> into the cache; who waits is told
+ *
+ * Entries have threads of their own: apply stands in no line behind reads.
  *
  * A row that did not come, or has gone again, is read by the command itself, as ever: nothing is
  * decided here but how long the loop waits.
@@ -188,7 +190,8 @@ static void fetch_row(void *context, struct bytes key)
     f->rows = search->rows;
     f->reads = search->reads;
     ++*search->rows;
-    s->o.workers.submit(s->o.workers.context, WORKER_READ, &f->job);
+    const enum worker worker = f->reads == NULL ? WORKER_ENTRY : WORKER_READ;
+    s->o.workers.submit(s->o.workers.context, worker, &f->job);
 }
 
 /* While reads are fast most of them are left to who needs the row. A snapshot's install waits for

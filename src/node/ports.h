@@ -118,13 +118,14 @@ enum worker {
     WORKER_LOOK, /* short, and waits for nobody: how much room the disk has */
     WORKER_REST, /* when a node has nothing else to do */
     WORKER_LONG, /* reads of very many rows; several of its jobs at once, in no order */
-    WORKER_READ, /* single rows of the state, and other work of milliseconds; the same */
+    WORKER_READ, /* single rows for a read, and other work of milliseconds; the same */
+    WORKER_ENTRY, /* single rows for an entry, which all clients wait for; the same */
     WORKERS
 };
 
 /* work runs in the worker's thread, then done in the loop of the half that submitted it. The job
  * stays where it is until done; a worker runs its jobs one after the other, but for
- * WORKER_LONG and WORKER_READ. */
+ * WORKER_LONG and those behind it. */
 struct job {
     void (*work)(struct job *job);
     void (*done)(struct job *job);

@@ -1,4 +1,5 @@
-/* urgent.h -- threads that a whole cluster waits for go before others. */
+/* urgent.h -- threads that a whole cluster waits for go before others; those that one client
+ * waits for, behind. */
 
 #ifndef RUNTIME_URGENT_H
 #define RUNTIME_URGENT_H
@@ -7,11 +8,18 @@
  * one a leader lost its leadership under large pipelines. */
 #define CONSENSUS_NICE (-10)
 #define LOG_NICE (-5)
+/* A ninth: all readers together weigh less than two other threads, and a hot key's client waits
+ * half as long beside them. Where they fill the processors, they read a tenth less for it. */
+#define READ_NICE 10
 
 /* The calling thread goes before others from now on, where the system allows it (root,
  * CAP_SYS_NICE, or an RLIMIT_NICE of 30, which is LimitNICE=-10 of systemd); elsewhere it stays as
  * it is, and says so in the log at level debug. For threads that need little and are waited for
  * much: an overloaded node whose heartbeats wait behind its own commands loses its office. */
 void urgent_thread(int nice);
+/* The calling thread, when it is woken, no longer takes the processor from another (SCHED_BATCH),
+ * and is nicer by so much. For a pool that a loop hands many small jobs: else each of them
+ * interrupts that loop. Where the system refuses, the same holds as above. */
+void patient_thread(int nicer);
 
 #endif

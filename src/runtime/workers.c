@@ -10,6 +10,7 @@
 #include "base/mailbox.h"
 #include "base/panic.h"
 #include "base/thread.h"
+#include "runtime/urgent.h"
 
 #define JOBS_MAX 65536  /* waiting for one worker: of each client one at most (RAFT LOG) */
 #define FULL_WAIT_NS 200000
@@ -17,7 +18,7 @@
 #define RUN_AT_ONCE 32
 #define LONG_READERS 4 /* so that a KEYS of a minute does not hold up the GET of a large value */
 #define READERS 16     /* what a disk is fast with */
-#define THREADS (WORKERS - 2 + LONG_READERS + READERS)
+#define THREADS (WORKERS - 3 + LONG_READERS + 2 * READERS)
 
 static const struct {
     const char *name;
@@ -29,6 +30,7 @@ static const struct {
     [WORKER_REST] = {"rest", 1},
     [WORKER_LONG] = {"long", LONG_READERS},
     [WORKER_READ] = {"read", READERS},
+    [WORKER_ENTRY] = {"entry", READERS},
 };
 
 struct order {
@@ -66,6 +68,8 @@ static void complete(struct workers_client *c, struct job *job)
 static void *run(void *context)
 {
     struct worker_thread *t = context;
+    if (t->worker == WORKER_READ || t->worker == WORKER_ENTRY)
+        patient_thread(t->worker == WORKER_READ ? READ_NICE : 0);
     for (;;) {
         struct order order;
         if (mailbox_receive(t->orders, &order, 1) == 0) {

@@ -179,7 +179,7 @@ static void job_submit(void *context, enum worker worker, struct job *job)
     const uint64_t max_us = sim_random(s, LONG_JOBS) == 0 ? SIM_LONG_JOB_US : JOB_MAX_US;
     const uint64_t work_us = begin_us + sim_random(s, max_us);
     j->done_us = work_us + sim_random(s, max_us);
-    const bool has_threads = worker == WORKER_LONG || worker == WORKER_READ;
+    const bool has_threads = worker >= WORKER_LONG;
     n->worker_free_us[worker] = has_threads ? 0 : j->done_us + 1;
     sim_at(s, &j->event, work_us - s->now_us);
 }

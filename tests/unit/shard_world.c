@@ -35,7 +35,7 @@ static uint64_t boot_us(void *context)
 static void submit(void *context, enum worker worker, struct job *job)
 {
     struct sw_world *w = context;
-    if (worker == WORKER_READ || worker == WORKER_LONG) {
+    if (worker >= WORKER_LONG) {
         assert_true(w->fetch_count < SW_FETCHES_MAX);
         w->fetches[w->fetch_count++] = job;
         return;

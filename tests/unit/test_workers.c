@@ -134,7 +134,7 @@ static void stopping_ends_the_pauses_of_a_long_job(void **state)
 static void a_read_does_not_wait_for_another_that_takes_long(void **state)
 {
     (void)state;
-    for (enum worker worker = WORKER_LONG; worker <= WORKER_READ; worker++) {
+    for (enum worker worker = WORKER_LONG; worker < WORKERS; worker++) {
         struct workers *w = workers_start(count_ended);
         struct workers_client *client = workers_client_new(w);
         struct patient p = {.job = {wait_for_ever, done}, .port = workers_client_port(client)};
@@ -150,6 +150,26 @@ static void a_read_does_not_wait_for_another_that_takes_long(void **state)
         workers_client_free(client);
         workers_free(w);
     }
+}
+
+static void an_entry_does_not_wait_while_all_readers_are_busy(void **state)
+{
+    (void)state;
+    struct workers *w = workers_start(count_ended);
+    struct workers_client *client = workers_client_new(w);
+    const struct workers_port port = workers_client_port(client);
+    struct patient reads[64];
+    for (size_t i = 0; i < ARRAY_COUNT(reads); i++) {
+        reads[i] = (struct patient){.job = {wait_for_ever, done}, .port = port};
+        port.submit(port.context, WORKER_READ, &reads[i].job);
+    }
+    int next_done = 0;
+    struct counted row = {.job = {work, done}, .next_work = &(int){0}, .next_done = &next_done};
+    port.submit(port.context, WORKER_ENTRY, &row.job);
+    run_until_done(client, &next_done, 1);
+    workers_stop(w);
+    workers_client_free(client);
+    workers_free(w);
 }
 
 static void the_end_of_each_job_is_told(void **state)
@@ -180,6 +200,7 @@ int main(void)
         cmocka_unit_test(each_worker_runs_its_jobs_in_order_and_wakes_the_client),
         cmocka_unit_test(stopping_runs_what_is_queued_and_lets_it_be_completed),
         cmocka_unit_test(a_read_does_not_wait_for_another_that_takes_long),
+        cmocka_unit_test(an_entry_does_not_wait_while_all_readers_are_busy),
         cmocka_unit_test(the_end_of_each_job_is_told),
         cmocka_unit_test(stopping_ends_the_pauses_of_a_long_job),
     };
