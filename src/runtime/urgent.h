@@ -18,8 +18,8 @@
  * much: an overloaded node whose heartbeats wait behind its own commands loses its office. */
 void urgent_thread(int nice);
 /* The calling thread, when it is woken, no longer takes the processor from another (SCHED_BATCH),
- * and is nicer by so much. For a pool that a loop hands many small jobs: else each of them
- * interrupts that loop. Where the system refuses, the same holds as above. */
+ * and is nicer by so much. For threads that get many small jobs: else each of them
+ * interrupts its giver. Where the system refuses, the same holds as above. */
 void patient_thread(int nicer);
 
 #endif

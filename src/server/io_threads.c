@@ -25,6 +25,7 @@
 #include "base/queue.h"
 #include "base/thread.h"
 #include "runtime/loop.h"
+#include "runtime/urgent.h"
 
 #define EVENTS_MAX 128
 #define NEWS_GATHERED 32   /* of one thread: worth waking a data loop that dozes */
@@ -347,6 +348,7 @@ static void *run(void *context)
     struct notes orders = {0};
     struct epoll_event events[EVENTS_MAX];
     self = t;
+    patient_thread(0); /* on busy processors it finds several requests, not one at each wake */
     for (bool ends = false; !ends;) {
         ends = atomic_load(&t->ends); /* all orders were given before */
         channel_take(&t->orders, &orders);
