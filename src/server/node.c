@@ -549,13 +549,13 @@ static bool turn(struct node *n, bool may_write)
     if (n->stand_in != NULL)
         atomic_store_explicit(&n->turned_us, began_us, memory_order_relaxed);
     workers_client_run(n->consensus_work);
-    if (may_write)
-        log_writer_hold(n->log_writer);
+    log_writer_hold(n->log_writer);
     n->due_us = consensus_turn(n->consensus);
-    const bool writes = log_writer_release(n->log_writer, consensus_only_writes(n->consensus));
     atomic_store_explicit(&n->awaits_disk, consensus_awaits_disk(n->consensus),
                           memory_order_relaxed);
-    peers_flush(n->peers);
+    peers_flush(n->peers); /* first: a peer's way is longer, and the woken writer goes before us */
+    const bool writes =
+        log_writer_release(n->log_writer, may_write && consensus_only_writes(n->consensus));
     const uint64_t took_us = clock_boot_us() - began_us;
     if (took_us > atomic_load_explicit(&n->turn_us, memory_order_relaxed))
         atomic_store_explicit(&n->turn_us, took_us, memory_order_relaxed);
