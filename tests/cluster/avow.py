@@ -500,5 +500,9 @@ class Cluster:
                 node.kill()
         if self.namespaces:
             take_network_away(self.prefix)
+        # A node lives on after a report of ThreadSanitizer, and its scenario may pass.
+        tails = [node.log_tail() for node in self.nodes] if is_sanitized() else []
         if self.own_directory:
             shutil.rmtree(self.directory, ignore_errors=True)
+        reports = [tail for tail in tails if "Sanitizer" in tail or "runtime error" in tail]
+        assert not reports, reports[0]

@@ -3,7 +3,7 @@ import mmap
 import os
 import struct
 
-from avow import Skipped, is_sanitized
+from avow import Skipped
 
 SHIM = os.path.abspath(os.environ.get("AVOW_SHIM", "tests/cluster/shim_disk.so"))
 SYNC, WRITE, READ = 1, 2, 4
@@ -18,8 +18,6 @@ class BadDisk:
     def __init__(self, node, power_loss=False):
         if not os.path.exists(SHIM):
             raise Skipped("%s is not built" % SHIM)
-        if is_sanitized():
-            raise Skipped("a sanitizer's library has to be loaded first")
         self.home, beside = node.home, node.home + "-disk"
         self.undo = os.path.join(beside, "undo")
         os.makedirs(self.undo)
@@ -29,6 +27,7 @@ class BadDisk:
             f.flush()
             self.control = mmap.mmap(f.fileno(), CONTROL.size)
         node.wrapper = ["env", "LD_PRELOAD=" + SHIM, "SHIM_DISK_DIR=" + node.home, "SHIM_DISK_CONTROL=" + control]
+        node.wrapper.append("ASAN_OPTIONS=verify_asan_link_order=0")  # the shim passes all calls on to that library
         if power_loss:
             node.wrapper.append("SHIM_DISK_UNDO=" + self.undo)
 
