@@ -501,7 +501,7 @@ class Cluster:
         if self.namespaces:
             take_network_away(self.prefix)
         # A node lives on after a report of ThreadSanitizer, and its scenario may pass.
-        tails = [node.log_tail() for node in self.nodes] if is_sanitized() else []
+        tails = [node.log_tail() for node in self.nodes] if os.path.exists(SERVER) and is_sanitized() else []
         if self.own_directory:
             shutil.rmtree(self.directory, ignore_errors=True)
         reports = [tail for tail in tails if "Sanitizer" in tail or "runtime error" in tail]
