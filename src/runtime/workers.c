@@ -23,14 +23,16 @@
 static const struct {
     const char *name;
     int threads;
+    bool is_patient; /* patient_thread(), nicer by so much: */
+    int nicer;
 } kinds[WORKERS] = {
-    [WORKER_FLUSH] = {"flush", 1},
-    [WORKER_SNAPSHOT] = {"snapshot", 1},
-    [WORKER_LOOK] = {"look", 1},
-    [WORKER_REST] = {"rest", 1},
-    [WORKER_LONG] = {"long", LONG_READERS},
-    [WORKER_READ] = {"read", READERS},
-    [WORKER_ENTRY] = {"entry", READERS},
+    [WORKER_FLUSH] = {.name = "flush", .threads = 1},
+    [WORKER_SNAPSHOT] = {.name = "snapshot", .threads = 1},
+    [WORKER_LOOK] = {.name = "look", .threads = 1},
+    [WORKER_REST] = {.name = "rest", .threads = 1},
+    [WORKER_LONG] = {.name = "long", .threads = LONG_READERS},
+    [WORKER_READ] = {.name = "read", .threads = READERS, .is_patient = true, .nicer = READ_NICE},
+    [WORKER_ENTRY] = {.name = "entry", .threads = READERS, .is_patient = true},
 };
 
 struct order {
@@ -68,8 +70,8 @@ static void complete(struct workers_client *c, struct job *job)
 static void *run(void *context)
 {
     struct worker_thread *t = context;
-    if (t->worker == WORKER_READ || t->worker == WORKER_ENTRY)
-        patient_thread(t->worker == WORKER_READ ? READ_NICE : 0);
+    if (kinds[t->worker].is_patient)
+        patient_thread(kinds[t->worker].nicer);
     for (;;) {
         struct order order;
         if (mailbox_receive(t->orders, &order, 1) == 0) {
