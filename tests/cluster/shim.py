@@ -27,7 +27,8 @@ class BadDisk:
             f.flush()
             self.control = mmap.mmap(f.fileno(), CONTROL.size)
         node.wrapper = ["env", "LD_PRELOAD=" + SHIM, "SHIM_DISK_DIR=" + node.home, "SHIM_DISK_CONTROL=" + control]
-        node.wrapper.append("ASAN_OPTIONS=verify_asan_link_order=0")  # the shim passes all calls on to that library
+        # ASan wants to be loaded first; the shim passes all calls on to it.
+        node.wrapper.append("ASAN_OPTIONS=verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", ""))
         if power_loss:
             node.wrapper.append("SHIM_DISK_UNDO=" + self.undo)
 

@@ -116,7 +116,6 @@ static void bytes_go_both_ways_and_the_end_comes_last(void **state)
     end(&w);
 }
 
-/* What a client does not take stays with the connection, but for LINK_BYTES_MAX. */
 /* The second request comes before, while and after the data loop takes the first. */
 static void what_comes_while_the_input_is_here_is_read_afterwards(void **state)
 {
@@ -170,6 +169,7 @@ static void one_client_does_not_keep_a_loop_from_dozing_and_many_do(void **state
     end(&w);
 }
 
+/* What a client does not take stays with the connection, but for LINK_BYTES_MAX. */
 static void a_full_link_takes_no_more_until_there_is_room(void **state)
 {
     (void)state;
