@@ -70,14 +70,41 @@ void sha1(struct bytes b, uint8_t digest[static SHA1_SIZE])
         put_be32(digest + 4 * (size_t)i, hash[i]);
 }
 
-void sha1_hex(struct bytes b, char hex[static SHA1_HEX_SIZE + 1])
+void sha1_print(const uint8_t digest[static SHA1_SIZE], char hex[static SHA1_HEX_SIZE + 1])
 {
     static const char digits[] = "0123456789abcdef";
-    uint8_t digest[SHA1_SIZE];
-    sha1(b, digest);
     for (size_t i = 0; i < SHA1_SIZE; i++) {
         hex[2 * i] = digits[digest[i] >> 4];
         hex[2 * i + 1] = digits[digest[i] & 15];
     }
     hex[SHA1_HEX_SIZE] = '\0';
+}
+
+void sha1_hex(struct bytes b, char hex[static SHA1_HEX_SIZE + 1])
+{
+    uint8_t digest[SHA1_SIZE];
+    sha1(b, digest);
+    sha1_print(digest, hex);
+}
+
+static int hex_digit(uint8_t c)
+{
+    if (c >= '0' && c <= '9')
+        return c - '0';
+    c |= 0x20;
+    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+bool sha1_parse(struct bytes hex, uint8_t digest[static SHA1_SIZE])
+{
+    if (hex.size != SHA1_HEX_SIZE)
+        return false;
+    for (size_t i = 0; i < SHA1_SIZE; i++) {
+        const int high = hex_digit(bytes_data(hex)[2 * i]);
+        const int low = hex_digit(bytes_data(hex)[2 * i + 1]);
+        if (high < 0 || low < 0)
+            return false;
+        digest[i] = (uint8_t)(high << 4 | low);
+    }
+    return true;
 }

@@ -65,6 +65,11 @@ struct script_engine *script_engine_of(struct machine *m)
     return m->scripts->engine;
 }
 
+bool script_has_written(const struct machine *m, uint64_t hint)
+{
+    return script_hints_has_written(&m->scripts->hints, hint);
+}
+
 /* --- rows ------------------------------------------------------------------------------------- */
 
 struct script_totals {
@@ -125,14 +130,19 @@ static bool row_load(struct keyspace *k, const uint8_t *sha, struct script_row *
     return true;
 }
 
-/* Borrowed until the row changes. */
-static struct bytes source_load(struct keyspace *k, const uint8_t *sha)
+struct bytes script_source(struct keyspace *k, const uint8_t sha[static SHA1_SIZE])
 {
     uint8_t key[ROW_KEY_SIZE];
     struct bytes source;
     const bool there = cache_get(keyspace_cache(k), row_key('t', sha, key), &source);
     CHECK(there);
     return source;
+}
+
+bool script_is_stored(struct keyspace *k, const uint8_t sha[static SHA1_SIZE])
+{
+    struct script_row row;
+    return row_load(k, sha, &row) && row.state != STATE_RETIRED;
 }
 
 /* Puts the script into this state; all but loaded ones stand at the end of the order. */
@@ -159,7 +169,7 @@ static void row_drop(struct keyspace *k, struct script_totals *t, const uint8_t 
 {
     uint8_t key[ROW_KEY_SIZE];
     t->count--;
-    t->bytes -= source_load(k, sha).size;
+    t->bytes -= script_source(k, sha).size;
     keyspace_row_del(k, order_key(row->number, key));
     keyspace_row_del(k, row_key('s', sha, key));
     keyspace_row_del(k, row_key('t', sha, key));
@@ -464,38 +474,6 @@ void script_run_and_reply(struct script_run *run, struct bytes hint)
 
 /* --- EVAL ------------------------------------------------------------------------------------- */
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-static bool sha_parse(struct bytes hex, uint8_t sha[static SHA1_SIZE])
-{
-    if (hex.size != SHA1_HEX_SIZE)
-        return false;
-    for (size_t i = 0; i < SHA1_SIZE; i++) {
-        const int high = hex_digit(bytes_data(hex)[2 * i]);
-        const int low = hex_digit(bytes_data(hex)[2 * i + 1]);
-        if (high < 0 || low < 0)
-            return false;
-        sha[i] = (uint8_t)(high << 4 | low);
-    }
-    return true;
-}
-
-static void sha_print(const uint8_t sha[static SHA1_SIZE], char hex[static SHA1_HEX_SIZE + 1])
-{
-    static const char digits[] = "0123456789abcdef";
-    for (size_t i = 0; i < SHA1_SIZE; i++) {
-        hex[2 * i] = digits[sha[i] >> 4];
-        hex[2 * i + 1] = digits[sha[i] & 15];
-    }
-    hex[SHA1_HEX_SIZE] = '\0';
-}
-
 /* A script that nobody has seen has to be Lua before it is kept. */
 static bool check_source(struct machine *m, struct exec *x, struct bytes source)
 {
@@ -529,7 +507,7 @@ static bool find_source(struct machine *m, struct exec *x, bool by_sha, uint8_t 
                                              BYTES("evalsha"));
     struct script_row row;
     if (is_evalsha || by_sha) {
-        const bool there = sha_parse(x->args[1], sha) && row_load(k, sha, &row);
+        const bool there = sha1_parse(x->args[1], sha) && row_load(k, sha, &row);
         if (!there || (is_evalsha && row.state == STATE_RETIRED)) {
             if (m->may_move) { /* what stores it may be under way: the log knows */
                 m->wants = READ_WANTS_LOG;
@@ -539,7 +517,7 @@ static bool find_source(struct machine *m, struct exec *x, bool by_sha, uint8_t 
                                       : "TRYAGAIN the script was flushed meanwhile, not executed");
             return false;
         }
-        *source = source_load(k, sha);
+        *source = script_source(k, sha);
         if (by_sha && row.state == STATE_RETIRED)
             table_add(k, sha, *source, STATE_EVALED);
         return true;
@@ -566,7 +544,7 @@ static void eval(struct machine *m, struct exec *x, bool by_sha)
     char name[SHA1_HEX_SIZE + 1];
     if (!script_keys_parse(x, &run) || !find_source(m, x, by_sha, sha, &run.source))
         return;
-    sha_print(sha, name);
+    sha1_print(sha, name);
     struct buf error = {0};
     const bool good = script_flags_parse(run.source, &run.flags, &error);
     CHECK(good);
@@ -585,19 +563,15 @@ static void script_exists(struct exec *x)
     reply_array(x, x->arg_count - 2);
     for (uint32_t i = 2; i < x->arg_count; i++) {
         uint8_t sha[SHA1_SIZE];
-        struct script_row row;
-        reply_int64(x, sha_parse(x->args[i], sha) && row_load(x->keyspace, sha, &row) &&
-                           row.state != STATE_RETIRED);
+        reply_int64(x, sha1_parse(x->args[i], sha) && script_is_stored(x->keyspace, sha));
     }
 }
 
 static void script_show(struct exec *x)
 {
     uint8_t sha[SHA1_SIZE];
-    struct script_row row;
-    if (sha_parse(x->args[2], sha) && row_load(x->keyspace, sha, &row) &&
-        row.state != STATE_RETIRED)
-        reply_bulk(x, source_load(x->keyspace, sha));
+    if (sha1_parse(x->args[2], sha) && script_is_stored(x->keyspace, sha))
+        reply_bulk(x, script_source(x->keyspace, sha));
     else
         reply_error(x, "NOSCRIPT No matching script.");
 }
@@ -613,7 +587,7 @@ static void script_load(struct machine *m, struct exec *x, bool for_eval)
         reply_error(x, "ERR the table of scripts is full (10000 scripts or 64 MiB): SCRIPT FLUSH");
         return;
     }
-    sha_print(sha, hex);
+    sha1_print(sha, hex);
     reply_bulk_string(x, hex);
 }
 
@@ -672,135 +646,4 @@ void script_command(struct machine *m, struct exec *x, bool by_sha)
         script_flush(x);
     else
         panic("the machine does not know %s", name);
-}
-
-/* --- where a request goes --------------------------------------------------------------------- */
-
-static bool is_stored(struct machine *m, const uint8_t sha[static SHA1_SIZE])
-{
-    struct script_row row;
-    return row_load(m->keyspace, sha, &row) && row.state != STATE_RETIRED;
-}
-
-static bool is_declared_to_read(struct bytes source)
-{
-    if (!bytes_has_prefix(source, BYTES("#!")))
-        return false;
-    struct buf error = {0};
-    uint32_t flags;
-    const bool good = script_flags_parse(source, &flags, &error);
-    buf_clear(&error);
-    return good && (flags & SCRIPT_NO_WRITES);
-}
-
-static bool is_eval(const struct command *c)
-{
-    return strncmp(c->name, "eval", 4) == 0 && strncmp(c->name, "evalsha", 7) != 0;
-}
-
-bool machine_script_only_reads(struct machine *m, const struct command *c, const struct request *r)
-{
-    uint8_t sha[SHA1_SIZE];
-    if (strncmp(c->name, "fcall", 5) == 0)
-        return function_only_reads(m, r->args[1]);
-    if (is_eval(c))
-        return is_declared_to_read(r->args[1]);
-    return sha_parse(r->args[1], sha) && is_stored(m, sha) &&
-           is_declared_to_read(source_load(m->keyspace, sha));
-}
-
-enum script_way machine_script_way(struct machine *m, const struct command *c,
-                                   const struct request *r)
-{
-    uint8_t sha[SHA1_SIZE];
-    char hex[SHA1_HEX_SIZE + 1];
-    const bool is_ro = (c->flags & CMD_READ) != 0;
-    const bool has_source = is_eval(c);
-    if (strncmp(c->name, "fcall", 5) == 0) {
-        if (is_ro)
-            return SCRIPT_READS;
-        const struct bytes hint = function_hint_of(m, r->args[1]);
-        const bool known = hint.size > 0 &&
-                           script_hints_has_written(&m->scripts->hints, script_hint_of_name(hint));
-        arena_reset(&m->arena);
-        return known ? SCRIPT_TO_LOG : SCRIPT_TRY_READ;
-    }
-    if (has_source)
-        sha1(r->args[1], sha);
-    else if (!sha_parse(r->args[1], sha))
-        return SCRIPT_READS; /* NOSCRIPT */
-    const bool stored = is_stored(m, sha);
-    if (stored && (is_ro || is_declared_to_read(source_load(m->keyspace, sha))))
-        return SCRIPT_READS;
-    sha_print(sha, hex);
-    const uint64_t hint = has_source && !stored
-                              ? script_hint_of_shape(r->args[1])
-                              : script_hint_of_name(bytes_of(hex, SHA1_HEX_SIZE));
-    return !is_ro && script_hints_has_written(&m->scripts->hints, hint) ? SCRIPT_TO_LOG
-                                                                        : SCRIPT_TRY_READ;
-}
-
-static bool mentions_publish(struct bytes text)
-{
-    const struct bytes word = BYTES("publish");
-    for (size_t i = 0; i + word.size <= text.size; i++)
-        if ((bytes_data(text)[i] | 0x20) == 'p' &&
-            bytes_equal_nocase(bytes_of(bytes_data(text) + i, word.size), word))
-            return true;
-    return false;
-}
-
-bool machine_script_may_publish(struct machine *m, const struct command *c,
-                                const struct request *r)
-{
-    uint8_t sha[SHA1_SIZE];
-    if (!(c->flags & CMD_TRY_READ) || (c->flags & CMD_READ))
-        return false;
-    for (uint32_t i = 3; i < r->arg_count; i++) /* the command's name may be an argument */
-        if (r->args[i].size <= strlen("spublish") && mentions_publish(r->args[i]))
-            return true;
-    if (is_eval(c))
-        return mentions_publish(r->args[1]);
-    const bool is_known = strcmp(c->name, "evalsha") == 0 && sha_parse(r->args[1], sha) &&
-                          is_stored(m, sha);
-    return !is_known || mentions_publish(source_load(m->keyspace, sha));
-}
-
-bool machine_script_is_new(struct machine *m, const struct request *r)
-{
-    uint8_t sha[SHA1_SIZE];
-    if (r->kind != REQ_COMMAND || r->arg_count < 3 ||
-        (!bytes_equal_nocase_string(r->args[0], "eval") &&
-         !bytes_equal_nocase_string(r->args[0], "eval_ro")))
-        return false;
-    sha1(r->args[1], sha);
-    return !is_stored(m, sha);
-}
-
-struct request machine_script_store(const struct request *r, struct arena *arena)
-{
-    struct bytes *args = arena_alloc(arena, 3 * sizeof(*args));
-    args[0] = BYTES("script");
-    args[1] = BYTES("load");
-    args[2] = r->args[1];
-    return (struct request){.kind = REQ_COMMAND, .flags = REQUEST_SHA, .db = r->db,
-                            .user = ACL_NODE_USER, .args = args, .arg_count = 3};
-}
-
-void machine_script_shorten(struct machine *m, struct request *r, struct arena *arena)
-{
-    uint8_t sha[SHA1_SIZE];
-    if (r->kind != REQ_COMMAND || (r->flags & REQUEST_SHA) || r->arg_count < 3 ||
-        !bytes_equal_nocase_string(r->args[0], "eval") || r->args[1].size <= SHA1_HEX_SIZE)
-        return;
-    sha1(r->args[1], sha);
-    if (!is_stored(m, sha))
-        return;
-    char hex[SHA1_HEX_SIZE + 1];
-    sha_print(sha, hex);
-    struct bytes *args = arena_alloc(arena, r->arg_count * sizeof(*args));
-    memcpy(args, r->args, r->arg_count * sizeof(*args));
-    args[1] = arena_copy(arena, bytes_of(hex, SHA1_HEX_SIZE));
-    r->args = args;
-    r->flags |= REQUEST_SHA;
 }

@@ -64,6 +64,13 @@ struct script_run {
 struct scripts *scripts_new(void);
 void scripts_free(struct scripts *s);
 
+/* In the table, and known to EVALSHA. */
+bool script_is_stored(struct keyspace *k, const uint8_t sha[static SHA1_SIZE]);
+/* Of a script that is in the table; borrowed until its row changes. */
+struct bytes script_source(struct keyspace *k, const uint8_t sha[static SHA1_SIZE]);
+/* On this node, lately (script_hints.h). */
+bool script_has_written(const struct machine *m, uint64_t hint);
+
 /* Runs x->command, which has CMD_MACHINE. by_sha: args[1] of EVAL is a sha (REQUEST_SHA). */
 void script_command(struct machine *m, struct exec *x, bool by_sha);
 
