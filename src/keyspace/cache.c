@@ -13,6 +13,9 @@
 #define GONE_SHARE 4        /* this part of the table's rows is deleted: the hand takes them out */
 #define MERGE_PER_TURN 128  /* or given back, when most of the rows have gone */
 #define HAND_AHEAD 3        /* buckets whose rows the memory brings meanwhile */
+#define LAPS_MAX 15         /* row.laps */
+#define SMALL_ROW_BYTES 256 /* key and value */
+#define LARGE_ROW_BYTES 768
 #define EVICT_PER_TURN_MAX (16 * EVICT_PER_TURN) /* when memory runs away */
 
 static void set_epoch(struct row *row, uint64_t epoch)
@@ -465,17 +468,45 @@ void cache_sweep_gone_rows(struct cache *c)
     c->gone_lap = c->lap + 3;
 }
 
+/* What a row earns by each lap in which it is used. Reading it again costs a block whatever its
+ * size, so small rows save more reads for their memory; filters tell of absent ones. */
+static unsigned laps_earned(const struct row *row)
+{
+    const size_t size = (size_t)row->node.key_size + row->value_size;
+    if (row->is_absent || size >= LARGE_ROW_BYTES)
+        return 1;
+    return size >= SMALL_ROW_BYTES ? 2 : 4;
+}
+
+/* The hand passes a row while memory is short. */
+static void age(struct row *row)
+{
+    if (row->is_used)
+        row->laps = MIN(row->laps + laps_earned(row), LAPS_MAX) & LAPS_MAX;
+    else if (row->laps > 0)
+        row->laps--;
+}
+
+/* The hand is behind: the laps that rows have earned do not count. */
+static bool is_overfull(const struct cache *c)
+{
+    return c->bytes > c->size_bytes + c->size_bytes / 32;
+}
+
 /* Looks at one bucket: void rows go, deleted ones while they are swept, and, while memory is short,
- * all rows unused since the last lap. */
+ * all rows that have used up their laps. */
 static void evict_bucket(struct cache *c, bool is_short)
 {
-    const bool is_sweeping = sweeps_gone_rows(c);
+    const bool is_sweeping = sweeps_gone_rows(c), is_hurried = is_overfull(c);
     if (c->hand + HAND_AHEAD < table_bucket_count(&c->table))
         table_ask_bucket(&c->table, c->hand + HAND_AHEAD);
     for (size_t place = table_bucket_size(&c->table, c->hand); place-- > 0;) {
         struct row *row = row_of(table_at(&c->table, c->hand, place));
         const bool is_gone = is_sweeping && row->is_absent && !cache_is_image(row);
-        const bool is_cold = (is_short || is_gone) && (!row->is_used || c->size_bytes == 0);
+        if (is_short)
+            age(row);
+        const bool is_due = is_gone || (is_short && (row->laps == 0 || is_hurried));
+        const bool is_cold = is_due && (!row->is_used || c->size_bytes == 0);
         const bool is_clean = !row_is_dirty(c, row), is_void = is_clean && row_is_void(c, row);
         if (is_clean && (is_cold || is_void)) {
             if (!is_void)

@@ -26,6 +26,7 @@ struct row {
     bool is_replaced : 1; /* not in the table any more: the cut's alone */
     bool is_used : 1;     /* since the clock's hand last passed */
     bool is_unordered : 1; /* gone, and not in its group any more */
+    uint8_t laps : 4;     /* of the hand that it may go unused before it is evicted */
     uint8_t key[];        /* and the value behind it, or a pointer to its struct outside */
 };
 

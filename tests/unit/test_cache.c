@@ -757,6 +757,90 @@ static void clean_rows_leave_and_dirty_ones_press(void **state)
     kv_mem_disk_free(disk);
 }
 
+/* --- what stays ------------------------------------------------------------------------------- */
+
+enum { STAYING_ROWS = 3000, STAYING_CACHE_BYTES = 1000000 };
+
+static void put_numbered(struct cache *c, char table, int number, size_t value_size)
+{
+    char key[16];
+    snprintf(key, sizeof(key), "%c%08d", table, number);
+    memset(cache_put_space(c, bytes_from_string(key), value_size), 'v', value_size);
+}
+
+/* Reads the rows that are to stay, and returns how many of them the store was asked for. */
+static uint64_t read_staying(struct cache *c)
+{
+    struct cache_stats before, after;
+    struct bytes value;
+    char key[16];
+    cache_stats(c, &before);
+    for (int i = 0; i < STAYING_ROWS; i++) {
+        snprintf(key, sizeof(key), "S%08d", i);
+        assert_true(cache_get(c, bytes_from_string(key), &value));
+    }
+    cache_stats(c, &after);
+    return after.misses - before.misses;
+}
+
+/* Rows that nobody reads again, so many times the size of the cache; it keeps to that size. */
+static void pass_through(struct cache *c, struct kv *kv, int *number, size_t value_size,
+                         double times)
+{
+    struct cache_stats stats;
+    for (size_t bytes = 0; (double)bytes < times * STAYING_CACHE_BYTES; bytes += value_size + 48) {
+        put_numbered(c, 'T', (*number)++, value_size);
+        if (cache_unflushed_bytes(c) > STAYING_CACHE_BYTES / 16)
+            flush(c, kv);
+        cache_turn(c);
+        cache_stats(c, &stats);
+        assert_true(stats.bytes <= STAYING_CACHE_BYTES + STAYING_CACHE_BYTES / 16);
+    }
+}
+
+static struct cache *cache_with_staying_rows(struct kv *kv)
+{
+    struct cache *c = cache_new(kv, STAYING_CACHE_BYTES);
+    for (int i = 0; i < STAYING_ROWS; i++)
+        put_numbered(c, 'S', i, 64);
+    flush(c, kv);
+    return c;
+}
+
+static void large_rows_leave_before_small_ones(void **state)
+{
+    (void)state;
+    struct kv_mem_disk *disk = kv_mem_disk_new(1);
+    struct kv *kv = store_new(disk);
+    struct cache *c = cache_with_staying_rows(kv);
+    int number = 0;
+    pass_through(c, kv, &number, 2000, 1.5);
+    assert_int_equal(read_staying(c), 0);
+    pass_through(c, kv, &number, 2000, 8); /* but none stays for ever */
+    assert_int_equal(read_staying(c), STAYING_ROWS);
+    cache_free(c);
+    kv_close(kv);
+    kv_mem_disk_free(disk);
+}
+
+static void rows_that_were_used_often_outlast_those_used_once(void **state)
+{
+    (void)state;
+    struct kv_mem_disk *disk = kv_mem_disk_new(1);
+    struct kv *kv = store_new(disk);
+    struct cache *c = cache_with_staying_rows(kv);
+    int number = 0;
+    for (int i = 0; i < 20; i++) {
+        pass_through(c, kv, &number, 64, 0.1);
+        (void)read_staying(c);
+    }
+    pass_through(c, kv, &number, 64, 0.8); /* more than there is room for beside them */
+    assert_int_equal(read_staying(c), 0);
+    cache_free(c);
+    kv_close(kv);
+    kv_mem_disk_free(disk);
+}
+
 /* --- small walks ------------------------------------------------------------------------------ */
 
 /* Rows of a small walk, and how often the cache had to ask the store for them. */
@@ -888,6 +972,8 @@ int main(void)
         cmocka_unit_test(a_reset_leaves_a_running_cut_alone),
         cmocka_unit_test(dropped_rows_leave_in_the_slices_after_a_flush),
         cmocka_unit_test(clean_rows_leave_and_dirty_ones_press),
+        cmocka_unit_test(large_rows_leave_before_small_ones),
+        cmocka_unit_test(rows_that_were_used_often_outlast_those_used_once),
         cmocka_unit_test(a_store_that_fits_is_read_at_the_start_and_asked_no_more),
         cmocka_unit_test(an_absent_row_is_kept_when_it_is_asked_for_again),
         cmocka_unit_test(a_small_walk_asks_the_store_once_after_each_flush),
