@@ -116,6 +116,13 @@ struct exec {
 
 typedef void command_run(struct exec *x);
 
+/* Which arguments name fields or members: every step-th from the end, where the last has so many
+ * behind it, and none before first. Step 0: the one at first. A hint, for reading their rows early:
+ * it may take an option for one. */
+struct element_spec {
+    uint8_t first, step, behind;
+};
+
 struct command {
     const char *name;          /* lower case; of a subcommand, its own word */
     command_run *run;          /* NULL: CMD_LOCAL, CMD_NOT_YET, or a container of subcommands */
@@ -127,6 +134,7 @@ struct command {
     uint32_t more_level;       /* below it, it takes exactly -arity arguments */
     uint32_t acl;              /* ACL categories beyond those that follow from flags */
     struct key_spec keys[KEY_SPECS_MAX]; /* up to the first without flags */
+    struct element_spec elements;        /* first 0: it names none */
     const char *group;         /* "string", "generic", "connection" ... */
     const char *since, *complexity, *summary;
     const char *tips;          /* apart by spaces; NULL: none */

@@ -560,19 +560,19 @@ static void geosearchstore(struct exec *x)
 
 const struct command geo_commands[] = {
     {.name = "geoadd", .run = geoadd, .arity = -5, .flags = CMD_WRITE | CMD_DENY_OOM,
-     .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
+     .keys = {KEY(1, KEY_RW | KEY_UPDATE)}, .elements = {.first = 4, .step = 3},
      .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(log(N))",
      .summary = "Adds places to a geo index."},
     {.name = "geodist", .run = geodist, .arity = -4, .flags = CMD_READ,
-     .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
+     .keys = {KEY(1, KEY_RO | KEY_ACCESS)}, .elements = {.first = 2, .step = 1},
      .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(log(N))",
      .summary = "The distance of two places."},
     {.name = "geohash", .run = geohash, .arity = -2, .flags = CMD_READ,
-     .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
+     .keys = {KEY(1, KEY_RO | KEY_ACCESS)}, .elements = {.first = 2, .step = 1},
      .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(log(N))",
      .summary = "Places as geohash strings."},
     {.name = "geopos", .run = geopos, .arity = -2, .flags = CMD_READ,
-     .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
+     .keys = {KEY(1, KEY_RO | KEY_ACCESS)}, .elements = {.first = 2, .step = 1},
      .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(N)",
      .summary = "The positions of places."},
     {.name = "georadius", .run = georadius, .arity = -6, .flags = CMD_WRITE |
@@ -592,7 +592,7 @@ const struct command geo_commands[] = {
     {.name = "georadiusbymember", .run = georadiusbymember, .arity = -5, .flags = CMD_WRITE |
          CMD_STORE_OPTION | CMD_DENY_OOM | CMD_MOVABLE_KEYS,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS), KEY_WORD("STORE", 5, 0, 0, KEY_OW | KEY_UPDATE),
-         KEY_WORD("STOREDIST", 5, 0, 0, KEY_OW | KEY_UPDATE)},
+         KEY_WORD("STOREDIST", 5, 0, 0, KEY_OW | KEY_UPDATE)}, .elements = {.first = 2},
      .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(N+log(M))",
      .makes_much = 1,
      .summary = "Places within a radius around a place; may store them.",
@@ -600,7 +600,7 @@ const struct command geo_commands[] = {
      .replaced_by = "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` and `FROMMEMBER` "
          "arguments"},
     {.name = "georadiusbymember_ro", .run = georadiusbymember_ro, .arity = -5, .flags = CMD_READ,
-     .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
+     .keys = {KEY(1, KEY_RO | KEY_ACCESS)}, .elements = {.first = 2},
      .acl = ACL_GEO, .group = "geo", .since = "3.2.10", .complexity = "O(N+log(M))",
      .summary = "Places within a radius around a place.",
      .deprecated_since = "6.2.0",

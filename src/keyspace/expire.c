@@ -136,6 +136,33 @@ uint32_t expire_due(struct keyspace *k, uint32_t limit)
     return deleted;
 }
 
+uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
+                             const struct missing_rows *missing)
+{
+    struct until until;
+    struct cache_cursor cursor;
+    struct bytes key;
+    uint32_t selected, seen = 0, told = 0;
+    const struct bytes end = end_of(&until, look.now_ms);
+    if (!has_deadlines(k) || bytes_compare(front_key(k, FRONT_DEADLINES), end) >= 0)
+        return look.limit;
+    cache_cursor_open(k->cache, &cursor, front_key(k, FRONT_DEADLINES), end, FORWARD);
+    cache_cursor_set_steps(&cursor, (uint64_t)look.limit + PASSED_MAX);
+    while (seen < look.limit && told < look.missing_max &&
+           next_entry(k, &cursor, &selected, &key)) {
+        seen++;
+        buf_reset(&k->key);
+        buf_append_u8(&k->key, 'K');
+        buf_append_bytes(&k->key, bytes_from(key, EXPIRY_KEY_DB));
+        if (cache_lacks(k->cache, buf_bytes(&k->key))) {
+            missing->tell(missing->context, buf_bytes(&k->key));
+            told++;
+        }
+    }
+    cache_cursor_close(&cursor);
+    return told < look.missing_max ? look.limit : seen;
+}
+
 bool expire_key(struct keyspace *k, uint32_t internal_db, struct bytes name)
 {
     uint32_t selected;

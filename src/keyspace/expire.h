@@ -15,6 +15,15 @@ uint64_t expire_next_deadline(struct keyspace *k, uint64_t until_ms);
  * keyspace_take_expired(); returns how many. */
 uint32_t expire_due(struct keyspace *k, uint32_t limit);
 
+/* Tells the rows that expire_due(limit) would read from the store at now_ms, up to missing_max of
+ * them. Returns a limit with which it reads no others: limit itself, unless there are more. */
+struct expire_look {
+    uint64_t now_ms;
+    uint32_t limit, missing_max;
+};
+uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
+                             const struct missing_rows *missing);
+
 /* Deletes the key if it is due now, or its fields that are. internal_db as in keyspace_met_due. */
 bool expire_key(struct keyspace *k, uint32_t internal_db, struct bytes name);
 

@@ -499,14 +499,18 @@ uint64_t keyspace_digest(const struct keyspace *k)
     return k->now_counters.digest;
 }
 
-struct bytes keyspace_row_key(struct keyspace *k, uint32_t db, struct bytes name)
+struct bytes keyspace_row_key_in(struct keyspace *k, uint32_t number, struct bytes name)
 {
     const size_t size = META_KEY_NAME + name.size;
     buf_reset(&k->key);
-    meta_key(buf_reserve(&k->key, size), keyspace_database_number(k, db),
-             keyspace_position(k, name), name);
+    meta_key(buf_reserve(&k->key, size), number, keyspace_position(k, name), name);
     buf_commit(&k->key, size);
     return buf_bytes(&k->key);
+}
+
+struct bytes keyspace_row_key(struct keyspace *k, uint32_t db, struct bytes name)
+{
+    return keyspace_row_key_in(k, keyspace_database_number(k, db), name);
 }
 
 uint32_t keyspace_ask(struct keyspace *k, uint32_t db, struct bytes name)

@@ -173,9 +173,13 @@ struct missing_rows {
     void (*tell)(void *context, struct bytes row_key);
     void *context;
 };
-/* The row of a key; if that is there, the one of an element as above (empty: of none). */
-void keyspace_tell_missing(struct keyspace *k, uint32_t db, struct bytes name,
-                           struct bytes element, const struct missing_rows *missing);
+struct element_names {
+    const struct bytes *first; /* and every step-th behind it */
+    uint32_t count, step;
+};
+/* The row of a key, by its internal database number; if that is there, those of elements. */
+void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes name,
+                           struct element_names elements, const struct missing_rows *missing);
 
 /* --- walks ------------------------------------------------------------------------------------ */
 

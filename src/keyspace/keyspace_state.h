@@ -107,6 +107,8 @@ void expire_note_deleted(struct keyspace *k, uint32_t selected, struct bytes nam
 
 /* The row of a key, in memory of k until the next call. */
 struct bytes keyspace_row_key(struct keyspace *k, uint32_t db, struct bytes name);
+/* The same, by the internal number of its database. */
+struct bytes keyspace_row_key_in(struct keyspace *k, uint32_t number, struct bytes name);
 
 /* Buries what was reached by a number that nobody uses any more. rows: about how many. */
 void grave_bury_version(struct keyspace *k, uint64_t version, uint64_t rows);

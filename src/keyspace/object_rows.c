@@ -56,21 +56,24 @@ bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double
     return true;
 }
 
-void keyspace_tell_missing(struct keyspace *k, uint32_t db, struct bytes name,
-                           struct bytes element, const struct missing_rows *missing)
+void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes name,
+                           struct element_names elements, const struct missing_rows *missing)
 {
-    struct bytes key = keyspace_row_key(k, db, name), row;
+    struct bytes key = keyspace_row_key_in(k, number, name), row;
     struct meta meta;
     if (cache_lacks(k->cache, key)) {
         missing->tell(missing->context, key);
         return;
     }
-    if (element.size == 0 || !cache_peek(k->cache, key, &row) || !meta_parse(key, row, &meta) ||
+    if (elements.count == 0 || !cache_peek(k->cache, key, &row) || !meta_parse(key, row, &meta) ||
         meta.version == 0)
         return;
-    key = key_in(k, meta.version, meta.type == TYPE_HASH ? SPACE_FIELD : SPACE_MEMBER, element);
-    if (cache_lacks(k->cache, key))
-        missing->tell(missing->context, key);
+    const uint8_t space = meta.type == TYPE_HASH ? SPACE_FIELD : SPACE_MEMBER;
+    for (size_t i = 0; i < elements.count; i++) {
+        key = key_in(k, meta.version, space, elements.first[i * elements.step]);
+        if (cache_lacks(k->cache, key))
+            missing->tell(missing->context, key);
+    }
 }
 
 void rows_ask(struct object *o, uint8_t space, struct bytes subkey)

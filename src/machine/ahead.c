@@ -29,23 +29,30 @@ struct asked {
 };
 _Static_assert(AHEAD_REQUESTS <= 32, "a bit for each");
 
-/* One of those that a command names, mostly the only one: a sorted set's come last, behind their
- * scores, others next to the key. */
-static struct element element_of(const struct command *command, const struct request *r)
+struct element_names ahead_elements(const struct command *command, const struct request *r)
+{
+    const struct element_spec spec = command->elements;
+    if (spec.first == 0 || r->arg_count <= (uint32_t)spec.first + spec.behind)
+        return (struct element_names){0};
+    if (spec.step == 0)
+        return (struct element_names){&r->args[spec.first], 1, 1};
+    const uint32_t last = r->arg_count - 1 - spec.behind, more = (last - spec.first) / spec.step;
+    return (struct element_names){&r->args[last - more * spec.step], more + 1, spec.step};
+}
+
+/* The first of names, mostly the only one. A write of a sorted set has the score before it. */
+static struct element element_of(const struct command *command, struct element_names names)
 {
     struct element e = {.name = BYTES_NONE};
-    if (r->arg_count < 3 || !(command->acl & (ACL_SET | ACL_HASH | ACL_SORTEDSET)))
+    if (names.count == 0)
         return e;
-    const bool is_sorted = (command->acl & ACL_SORTEDSET) != 0;
-    e.name = r->args[is_sorted ? r->arg_count - 1 : 2];
-    e.has_score = is_sorted && (command->flags & CMD_WRITE) != 0 && r->arg_count > 3 &&
-                  bytes_to_double(r->args[r->arg_count - 2], &e.score);
+    e.name = names.first[0];
+    e.has_score = (command->acl & ACL_SORTEDSET) != 0 && (command->flags & CMD_WRITE) != 0 &&
+                  command->elements.first > 2 && bytes_to_double(names.first[-1], &e.score);
     return e;
 }
 
-/* The command of r, and its keys; NULL: it has none, as far as one can see. */
-static const struct command *find_keys(struct machine *m, const struct request *r,
-                                       struct key_list *keys)
+const struct command *ahead_keys(struct machine *m, const struct request *r, struct key_list *keys)
 {
     if (r->kind != REQ_COMMAND || r->db >= keyspace_database_count(m->keyspace))
         return NULL;
@@ -57,14 +64,16 @@ static const struct command *find_keys(struct machine *m, const struct request *
     return keyspec_extract(&x, keys) ? command : NULL;
 }
 
-static void ask_for_keys(struct machine *m, const struct request *r, uint32_t number,
+/* false: r needs further rows. */
+static bool ask_for_keys(struct machine *m, const struct request *r, uint32_t number,
                          struct asked *asked)
 {
     struct key_list keys;
-    const struct command *command = find_keys(m, r, &keys);
+    const struct command *command = ahead_keys(m, r, &keys);
     if (command == NULL)
-        return;
-    const struct element element = element_of(command, r);
+        return r->kind == REQ_COMMAND;
+    const struct element_names names = ahead_elements(command, r);
+    const struct element element = element_of(command, names);
     const uint32_t before = asked->count;
     for (size_t i = 0; i < keys.count && asked->count < AHEAD_KEYS; i++) {
         const struct bytes name = r->args[keys.keys[i].position];
@@ -74,9 +83,8 @@ static void ask_for_keys(struct machine *m, const struct request *r, uint32_t nu
         asked->requests[asked->count] = (uint8_t)number;
         asked->rows[asked->count++] = keyspace_ask(m->keyspace, r->db, name);
     }
-    const bool are_all = asked->count - before == keys.count && element.name.size <= AHEAD_NAME_MAX;
-    if (!are_all && !cache_has_all(keyspace_cache(m->keyspace)))
-        asked->missing |= (uint32_t)1 << number;
+    return asked->count - before == keys.count && names.count <= 1 &&
+           element.name.size <= AHEAD_NAME_MAX;
 }
 
 static void ask_for_rows(struct machine *m, struct asked *asked)
@@ -117,7 +125,9 @@ uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *
             seen++;
             break;
         }
-        ask_for_keys(m, &r, seen++, &asked);
+        if (!ask_for_keys(m, &r, seen, &asked) && !cache_has_all(keyspace_cache(m->keyspace)))
+            asked.missing |= (uint32_t)1 << seen;
+        seen++;
     } while (seen < AHEAD_REQUESTS && asked.count < AHEAD_ENOUGH && reader_left(&reader) > 0);
     ask_for_rows(m, &asked);
     ask_for_elements(m, &asked);
@@ -125,54 +135,4 @@ uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *
     arena_reset(&m->arena);
     *missing = asked.missing;
     return seen;
-}
-
-/* --- rows that are not in memory -------------------------------------------------------------- */
-
-/* Who may have to wait for what others write begins to at once: his read goes without. */
-static bool is_waiting_read(const struct command *command)
-{
-    return (command->flags & CMD_READ) && (command->flags & CMD_BLOCKING);
-}
-
-static void tell_missing(struct machine *m, const struct request *r,
-                         const struct missing_rows *missing)
-{
-    struct key_list keys;
-    const struct command *command = find_keys(m, r, &keys);
-    if (command == NULL || is_waiting_read(command))
-        return;
-    const struct bytes element = element_of(command, r).name;
-    for (size_t i = 0; i < keys.count; i++)
-        keyspace_tell_missing(m->keyspace, r->db, r->args[keys.keys[i].position], element,
-                              missing);
-}
-
-void machine_tell_missing(struct machine *m, const struct request *r,
-                          const struct missing_rows *missing)
-{
-    tell_missing(m, r, missing);
-    arena_reset(&m->arena);
-}
-
-void machine_tell_entry_missing(struct machine *m, struct bytes payload,
-                                const struct missing_rows *missing)
-{
-    struct entry_head head;
-    struct reader reader;
-    struct request r;
-    struct error e;
-    if (entry_decode(payload, &head, &reader, &e) != STATUS_OK)
-        return; /* machine_apply() will say what is wrong */
-    uint32_t asked = 0, seem_missing = 0;
-    for (uint32_t i = 0; i < head.count; i++, seem_missing >>= 1) {
-        if (i == asked)
-            asked += machine_look_ahead(m, bytes_of(reader.next, reader_left(&reader)),
-                                        &seem_missing);
-        if (!request_decode(&reader, &m->arena, &r))
-            break;
-        if (seem_missing & 1)
-            tell_missing(m, &r, missing);
-    }
-    arena_reset(&m->arena);
 }

@@ -178,13 +178,13 @@ static bool is_of_the_stream(struct bytes name)
     return false;
 }
 
-static bool select_db(struct machine *m, const struct resp_request *r)
+static bool select_db(const struct machine *m, const struct resp_request *r, uint8_t *selected)
 {
     int64_t db;
     if (r->arg_count != 2 || !bytes_to_int64(r->args[1], &db) || db < 0 ||
         db >= keyspace_database_count(m->keyspace))
         return false;
-    m->follow.db = (uint8_t)db;
+    *selected = (uint8_t)db;
     return true;
 }
 
@@ -221,7 +221,7 @@ static bool run_one(struct source *s, const struct resp_request *r)
     x.chance = s->run->chance;
     x.reply = (struct reply){.out = &s->reply, .protocol = 2};
     if (bytes_equal_nocase_string(r->args[0], "select")) {
-        if (select_db(m, r))
+        if (select_db(m, r, &m->follow.db))
             return true;
         reply_error(&x, "ERR the source has more databases than this cluster ('databases')");
     } else if (!is_known(m, r, &x)) {
@@ -244,10 +244,11 @@ static void refuse(struct exec *x, const struct resp_request *r, struct bytes er
 }
 
 /* Up to the first that is refused: the position is where that one begins. */
+static const struct resp_limits limits = {SIZE_MAX / 2, RESP_ARGS_MAX, RESP_INLINE_MAX, true};
+
 static void apply(struct run *run, struct exec *x, struct bytes commands)
 {
     struct machine *m = run->machine;
-    const struct resp_limits limits = {SIZE_MAX / 2, RESP_ARGS_MAX, RESP_INLINE_MAX, true};
     struct resp_reader reader = {0};
     struct source source = {.run = run, .settings = *x->settings};
     source.settings.maxmemory = 0;
@@ -315,6 +316,29 @@ void follow_apply(struct run *run, struct exec *x)
     } else {
         run_reader(run, x, head);
     }
+}
+
+void follow_tell_missing(struct machine *m, const struct request *r,
+                         const struct missing_rows *missing)
+{
+    if (!entry_request_is_valid(r) || *bytes_data(r->args[0]) != FOLLOW_APPLY)
+        return;
+    struct resp_reader reader = {0};
+    struct resp_request next;
+    struct request command = {.kind = REQ_COMMAND, .db = m->follow.db};
+    struct bytes rest = r->args[1];
+    while (rest.size > 0 && resp_read_next(&reader, rest, &limits, &next) == RESP_REQUEST) {
+        rest = bytes_from(rest, next.consumed);
+        if (next.arg_count == 0)
+            continue;
+        command.args = next.args;
+        command.arg_count = (uint32_t)next.arg_count;
+        if (bytes_equal_nocase_string(next.args[0], "select"))
+            (void)select_db(m, &next, &command.db);
+        else
+            missing_of_command(m, &command, missing);
+    }
+    resp_reader_clear(&reader);
 }
 
 const struct follow *machine_follow(const struct machine *m)

@@ -98,10 +98,11 @@ enum read_result machine_read(struct machine *m, struct read_run *run);
  * ones (ahead.c), and returns for how many, 1 to 32. A hint; it changes nothing. *missing: a bit
  * for each of them, from the lowest on, whose rows may be in the store alone. */
 uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *missing);
-/* Those rows, as far as one can see before the request runs. */
+/* Those rows, as far as one can see before the request runs (missing.c). */
 void machine_tell_missing(struct machine *m, const struct request *r,
                           const struct missing_rows *missing);
-void machine_tell_entry_missing(struct machine *m, struct bytes payload,
+/* is_next: all entries before it are applied. false: some can only be told then. */
+bool machine_tell_entry_missing(struct machine *m, struct bytes payload, bool is_next,
                                 const struct missing_rows *missing);
 
 void machine_reader_record(struct waiter *reader, void *record);

@@ -99,11 +99,23 @@ bool bounded_begin(struct machine *m, struct exec *x, const struct request *r,
 void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun);
 void reply_over_room(struct exec *x);
 
+/* --- ahead.c, missing.c ----------------------------------------------------------------------- */
+
+struct key_list;
+/* The command of r, and its keys, in the arena; NULL: it has none, as far as one can see. */
+const struct command *ahead_keys(struct machine *m, const struct request *r, struct key_list *keys);
+struct element_names ahead_elements(const struct command *command, const struct request *r);
+/* machine_tell_missing() of a REQ_COMMAND; the arena stays as it is. */
+void missing_of_command(struct machine *m, const struct request *r,
+                        const struct missing_rows *missing);
+
 /* --- follow.c --------------------------------------------------------------------------------- */
 
 void follow_load(struct machine *m);
 /* What a request of REQ_FOLLOW asks for. */
 void follow_apply(struct run *run, struct exec *x);
+void follow_tell_missing(struct machine *m, const struct request *r,
+                         const struct missing_rows *missing);
 /* Why x's command may not run while the cluster follows another server, as "-CODE text"; NULL: it
  * may. */
 const char *follow_refusal(const struct machine *m, const struct exec *x);

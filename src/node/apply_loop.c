@@ -24,7 +24,6 @@ void apply_take(struct shard *s, const struct shard_mail *mail)
         .index = mail->index, .term = mail->term, .kind = mail->entry_kind, .block = mail->block};
     s->committed_count++;
     fetch_for_entry(s, &s->committed[position]);
-    s->committed[position].lacked_rows = s->committed[position].missing_rows > 0;
 }
 
 static struct committed take_first(struct shard *s)
@@ -167,9 +166,8 @@ bool apply_is_due(const struct shard *s)
 static bool lacks_rows(struct shard *s)
 {
     struct committed *next = &s->committed[s->committed_first];
-    if (next->lacked_rows)
+    if (next->may_lack_rows && next->missing_rows == 0)
         fetch_for_entry(s, next);
-    next->lacked_rows = false;
     return next->missing_rows > 0;
 }
 

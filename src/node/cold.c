@@ -12,8 +12,6 @@
 
 #include "base/panic.h"
 
-#define TRIES_MAX 4 /* for the rows of one read: they may go again before it runs */
-
 static struct batch **chain_of(struct shard *s, const void *owner)
 {
     const uint64_t mixed = (uint64_t)(uintptr_t)owner * 0x9e3779b97f4a7c15;
@@ -58,7 +56,7 @@ bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struc
                 bool lacks_rows)
 {
     if (b->is_cold) {
-        if (lacks_rows && b->tries++ < TRIES_MAX)
+        if (lacks_rows && ++b->tries < FETCH_PASSES)
             fetch_for_read(s, r, b);
         return b->missing_rows > 0;
     }

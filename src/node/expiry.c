@@ -21,10 +21,10 @@ static bool is_on(struct shard *s)
     return s->role == RAFT_LEADER && machine_active_expire(s->machine);
 }
 
-static void propose_expiry(struct shard *s)
+static void propose_expiry(struct shard *s, uint64_t now_ms)
 {
     uint8_t limit[4];
-    put_le32(limit, EXPIRE_LIMIT);
+    put_le32(limit, fetch_for_expiry(s, now_ms, EXPIRE_LIMIT));
     const struct bytes args[] = {bytes_of(limit, sizeof(limit)), BYTES_NONE};
     const struct request r = {.kind = REQ_EXPIRE_DUE, .args = args, .arg_count = ARRAY_COUNT(args)};
     propose_add(s, &r, NULL)->has_expiry = true;
@@ -52,7 +52,7 @@ void expiry_turn(struct shard *s)
         return;
     }
     s->expiry_deadline_ms = deadline_ms;
-    propose_expiry(s);
+    propose_expiry(s, now_ms);
 }
 
 void expiry_ended(struct shard *s)

@@ -3,7 +3,9 @@
  *
  *   what lacks rows --> a job for each --> into the cache; who waits is told
  *
- * Entries have threads of their own: apply stands in no line behind reads.
+ * Entries have threads of their own: apply stands in no line behind reads. The rows of a write of
+ * this node's clients are fetched early, while it is replicated; its entry takes over what is
+ * still under way.
  *
  * A row that did not come, or has gone again, is read by the command itself, as ever: nothing is
  * decided here but how long the loop waits.
@@ -17,12 +19,18 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
+#include "keyspace/expire.h"
+#include "keyspace/table.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
 
 #define FETCHES_MAX 16384 /* at once; a row beyond is read by who needs it */
-#define ROWS_MAX 256      /* of one request or entry at once, the same */
+#define ROWS_FIRST 256    /* of one request or entry at once; four times as many with each pass */
+#define EXPIRY_ROWS 128   /* of one request of the expiry timer: all wait for them, some 5 ms */
+#define FEW_ARGS 3        /* a key and an element */
+#define MANY_ARGS 64      /* such a request finds out itself whether reads are slow */
 #define IDLE_MAX 256      /* struct fetch that are kept for later */
+#define EARLY_WRITES 256  /* that are looked at early, behind the last one that lacked a row */
 #define VALUE_KEPT_BYTES ((size_t)16 << 10)
 
 #define SLOW_US 20 /* reads sleep for so long on average: threads, */
@@ -40,8 +48,9 @@ struct fetch {
     uint64_t store_version, slept_us;
     bool is_timed;
     enum status status;
-    uint32_t *rows;      /* counts what its entry or its reads wait for */
-    struct batch *reads; /* NULL: an entry does */
+    uint32_t *rows;       /* counts what its entry or its reads wait for; NULL: nobody waits yet */
+    struct batch *reads;  /* NULL: an entry does */
+    struct fetch **early; /* its place in fetches.early; NULL: it has none */
 };
 
 /* --- how long reads sleep --------------------------------------------------------------------- */
@@ -131,7 +140,11 @@ static void done(struct job *job)
     if (f->is_timed)
         note_time(&s->fetches, f->slept_us);
     take(s, buf_bytes(&f->key), &f->value, f->status, f->store_version);
+    if (f->early != NULL)
+        *f->early = NULL;
     become_idle(&s->fetches, f);
+    if (rows == NULL)
+        return;
     CHECK(*rows > 0);
     if (--*rows == 0 && reads != NULL)
         cold_fetched(s, reads);
@@ -154,68 +167,134 @@ static struct fetch *take_idle(struct shard *s)
 
 struct search {
     struct shard *shard;
-    uint32_t *rows;
+    uint32_t *rows;      /* as in struct fetch */
     struct batch *reads;
-    bool uses_threads;
+    uint32_t pass;       /* how often these rows were looked for before */
+    bool is_lone;
 };
 
-static void read_here(struct shard *s, struct kv *kv, struct bytes key)
+static void read_here(struct shard *s, struct bytes key)
 {
+    struct kv *kv = state_store_kv(s->o.store);
     uint64_t slept_us;
     const enum status status = timed_get(&s->o, kv, key, &s->fetches.value, &slept_us);
     note_time(&s->fetches, slept_us);
     take(s, key, &s->fetches.value, status, cache_store_version(s->cache));
 }
 
-static void fetch_row(void *context, struct bytes key)
+static void begin(const struct search *search, struct bytes key, struct fetch **early)
 {
-    struct search *search = context;
     struct shard *s = search->shard;
     struct fetches *all = &s->fetches;
-    struct kv *kv = state_store_kv(s->o.store);
-    if (!search->uses_threads) {
-        read_here(s, kv, key);
-        return;
-    }
-    if (all->busy_count == FETCHES_MAX || *search->rows == ROWS_MAX)
+    if (all->busy_count == FETCHES_MAX)
         return;
     struct fetch *f = take_idle(s);
     queue_push_back(&all->busy, &f->node);
     all->busy_count++;
     f->is_timed = all->count++ % SAMPLE == 0;
-    f->kv = kv;
+    f->kv = state_store_kv(s->o.store);
     f->store_version = cache_store_version(s->cache);
     buf_reset(&f->key);
     buf_append_bytes(&f->key, key);
     f->rows = search->rows;
     f->reads = search->reads;
-    ++*search->rows;
+    f->early = early;
+    if (early != NULL)
+        *early = f;
+    else
+        ++*f->rows;
     const enum worker worker = f->reads == NULL ? WORKER_ENTRY : WORKER_READ;
     s->o.workers.submit(s->o.workers.context, worker, &f->job);
 }
 
-/* While reads are fast most of them are left to who needs the row. A snapshot's install waits for
- * what is under way: nothing new begins. */
+static struct fetch **early_place(struct fetches *all, struct bytes key)
+{
+    return &all->early[table_hash(key) % ARRAY_COUNT(all->early)];
+}
+
+/* An entry waits for the early fetch of its row, if there is one, instead of reading it twice. */
+static bool take_over(const struct search *search, struct bytes key)
+{
+    struct fetch **place = early_place(&search->shard->fetches, key), *f = *place;
+    if (f == NULL || !bytes_equal(buf_bytes(&f->key), key))
+        return false;
+    *place = NULL;
+    f->early = NULL;
+    f->rows = search->rows;
+    ++*f->rows;
+    return true;
+}
+
+static void fetch_row(void *context, struct bytes key)
+{
+    const struct search *search = context;
+    struct shard *s = search->shard;
+    if (!uses_threads(s, search->is_lone)) {
+        read_here(s, key);
+        return;
+    }
+    if (search->reads == NULL)
+        s->fetches.early_writes = EARLY_WRITES;
+    if (search->rows == NULL) {
+        struct fetch **place = early_place(&s->fetches, key);
+        if (*place == NULL) /* else it is left to its entry */
+            begin(search, key, place);
+    } else if (*search->rows < (uint32_t)ROWS_FIRST << 2 * search->pass &&
+               (search->reads != NULL || !take_over(search, key))) {
+        begin(search, key, NULL);
+    }
+}
+
+/* A snapshot's install waits for what is under way: nothing new begins. */
+static bool may_lack(const struct shard *s)
+{
+    return s->install.step == INSTALL_NONE && !cache_has_all(s->cache);
+}
+
+/* While reads are fast most of them are left to who needs the row. */
 static bool is_due(struct shard *s, const struct search *search)
 {
-    if (s->install.step != INSTALL_NONE)
-        return false;
-    return search->uses_threads || s->fetches.skipped++ % SAMPLE == 0;
+    return uses_threads(s, search->is_lone) || s->fetches.skipped++ % SAMPLE == 0;
 }
 
 void fetch_for_read(struct shard *s, const struct request *r, struct batch *reads)
 {
-    struct search search = {s, &reads->missing_rows, reads, uses_threads(s, s->pool.requests <= 1)};
-    if (is_due(s, &search))
+    struct search search = {.shard = s, .rows = &reads->missing_rows, .reads = reads,
+                            .pass = reads->tries,
+                            .is_lone = s->pool.requests <= 1 && r->arg_count <= FEW_ARGS};
+    if (may_lack(s) && (r->arg_count >= MANY_ARGS || is_due(s, &search)))
         machine_tell_missing(s->machine, r, &(struct missing_rows){fetch_row, &search});
+}
+
+void fetch_for_write(struct shard *s, const struct request *r)
+{
+    struct fetches *all = &s->fetches;
+    const bool is_likely = all->early_writes > 0 && uses_threads(s, false);
+    all->early_writes -= is_likely;
+    if ((is_likely || r->arg_count >= MANY_ARGS) && may_lack(s))
+        machine_tell_missing(s->machine, r,
+                             &(struct missing_rows){fetch_row, &(struct search){.shard = s}});
+}
+
+uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit)
+{
+    if (!may_lack(s))
+        return limit;
+    const uint32_t fewer =
+        expire_tell_missing(s->keyspace, (struct expire_look){now_ms, limit, EXPIRY_ROWS},
+                            &(struct missing_rows){fetch_row, &(struct search){.shard = s}});
+    return uses_threads(s, false) ? fewer : limit;
 }
 
 void fetch_for_entry(struct shard *s, struct committed *entry)
 {
-    struct search search = {s, &entry->missing_rows, NULL, uses_threads(s, false)};
-    if (entry->kind == RAFT_DATA && !cache_has_all(s->cache) && is_due(s, &search))
-        machine_tell_entry_missing(s->machine, block_bytes(entry->block),
-                                   &(struct missing_rows){fetch_row, &search});
+    struct search search = {.shard = s, .rows = &entry->missing_rows, .pass = entry->passes++};
+    const bool is_next = entry == &s->committed[s->committed_first];
+    bool is_whole = true;
+    if (entry->kind == RAFT_DATA && may_lack(s) && is_due(s, &search))
+        is_whole = machine_tell_entry_missing(s->machine, block_bytes(entry->block), is_next,
+                                              &(struct missing_rows){fetch_row, &search});
+    entry->may_lack_rows = (entry->missing_rows > 0 || !is_whole) && entry->passes < FETCH_PASSES;
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

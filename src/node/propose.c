@@ -136,6 +136,7 @@ bool shard_write(struct shard *s, const struct request *request, struct reply_sl
     if (!shard_admits(s, slot))
         return false;
     propose_add(s, request, slot);
+    fetch_for_write(s, request);
     return true;
 }
 

@@ -19,13 +19,16 @@ struct committed {
     uint8_t kind;
     struct block *block;
     uint32_t missing_rows; /* that are being fetched for it */
-    bool lacked_rows;
+    uint8_t passes;        /* in which its rows were looked for */
+    bool may_lack_rows;    /* another one is due when it is next */
 };
 
 /* Rows of the store on their way to the cache (fetch.c). */
 struct fetches {
     struct queue busy, idle;
     uint32_t busy_count, idle_count, skipped;
+    struct fetch *early[512]; /* for writes that are not committed yet, by the hash of their key */
+    uint32_t early_writes;    /* so many more are looked at when they come */
     struct buf value;
     uint64_t read_ns; /* that a read of the store sleeps, smoothed */
     bool is_slow;     /* as a disk is */
@@ -230,11 +233,18 @@ void reads_free_all(struct shard *s);
 
 /* --- fetch.c ---------------------------------------------------------------------------------- */
 
+/* Looks at one request or entry: for keys, for elements, for what was too many or has gone again. */
+#define FETCH_PASSES 5
+
 void fetch_open(struct shard *s);
 /* Begins to read what memory lacks of the rows that r needs, or an entry; missing_rows counts them.
  * None: they are at hand, or it is not worth it. */
 void fetch_for_read(struct shard *s, const struct request *r, struct batch *reads);
 void fetch_for_entry(struct shard *s, struct committed *entry);
+/* The same while a client's write is on its way to the log, if writes have lacked rows of late. */
+void fetch_for_write(struct shard *s, const struct request *r);
+/* The same for keys that are due. Returns a limit, at most this one, that keeps the wait short. */
+uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit);
 void fetch_free_all(struct shard *s);
 
 /* --- cold.c ----------------------------------------------------------------------------------- */

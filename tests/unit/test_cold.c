@@ -7,6 +7,21 @@
 
 #include "shard_world.h"
 
+#include "base/encode.h"
+#include "machine/follow.h"
+
+static void forget_rows(struct sw_world *w)
+{
+    w->holds_fetches = false;
+    sw_settle(w);
+    assert_false(shard_flush(w->shard));
+    sw_settle(w);
+    assert_int_equal(w->durable, w->commit);
+    sw_crash(w, KV_MEM_POWER_LOSS);
+    sw_settle(w);
+    w->holds_fetches = true;
+}
+
 /* Keys a, b and c are 1, 2 and 3, hash h has 600 fields, and no row of them is in memory. */
 static void begin(struct sw_world *w)
 {
@@ -20,13 +35,7 @@ static void begin(struct sw_world *w)
         sprintf(text, "HSET h f%d v%d", i, i);
         sw_write(w, NULL, text);
     }
-    sw_settle(w);
-    assert_false(shard_flush(w->shard));
-    sw_settle(w);
-    assert_int_equal(w->durable, w->commit);
-    sw_crash(w, KV_MEM_POWER_LOSS);
-    sw_settle(w);
-    w->holds_fetches = true;
+    forget_rows(w);
 }
 
 static void end(struct sw_world *w, struct sw_request *requests, size_t count)
@@ -249,6 +258,167 @@ static void rows_beyond_the_look_ahead_are_fetched_too(void **state)
     end(&w, r, 2);
 }
 
+/* How many rows went to threads until all was done. */
+static uint32_t fetched_rows(struct sw_world *w)
+{
+    uint32_t count = 0;
+    for (turns(w); w->fetch_count > 0; fetch_all(w))
+        count += w->fetch_count;
+    return count;
+}
+
+static void the_row_of_a_write_is_read_once_while_it_is_replicated(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "y"}};
+    begin(&w);
+    sw_write(&w, NULL, "INCR a");
+    assert_int_equal(w.fetch_count, 0); /* no write has lacked a row yet */
+    assert_int_equal(fetched_rows(&w), 1);
+    sw_write(&w, &r[0], "INCR b");
+    assert_int_equal(w.fetch_count, 1);
+    turns(&w);
+    assert_int_equal(w.fetch_count, 1); /* the entry waits for that one */
+    assert_string_equal(sw_reply(&r[0]), "");
+    fetch_all(&w);
+    assert_string_equal(sw_reply(&r[0]), ":3\r\n");
+    sw_write(&w, &r[1], "INCR c");
+    sw_fetch(&w, 0);
+    assert_int_equal(fetched_rows(&w), 0);
+    assert_string_equal(sw_reply(&r[1]), ":4\r\n");
+    end(&w, r, 2);
+}
+
+static void each_element_that_a_command_names_is_fetched(void **state)
+{
+    (void)state;
+    static const struct { const char *text, *reply; uint32_t rows; } cases[] = {
+        {"HMGET h f1 f2 f3", "*3\r\n$2\r\nv1\r\n$2\r\nv2\r\n$2\r\nv3\r\n", 3},
+        {"HSET h f4 a f5 b", ":0\r\n", 2},
+        {"HDEL h f6 f7 none", ":2\r\n", 3},
+        {"HINCRBY h n 5", ":5\r\n", 1},
+        {"HLEN h", ":599\r\n", 0},
+        {"ZADD z XX CH 0.5 m1 0.5 m2", ":2\r\n", 2 + 1}, /* and CH, taken for one */
+        {"ZINCRBY z 1 m3", "$1\r\n4\r\n", 1},
+        {"ZMSCORE z m4 m5", "*2\r\n$1\r\n4\r\n$1\r\n5\r\n", 2},
+        {"ZCOUNT z 10 11", ":2\r\n", 0},
+    };
+    struct sw_world w;
+    char text[64];
+    begin(&w);
+    for (int i = 0; i < 200; i++) {
+        sprintf(text, "ZADD z %d m%d", i, i);
+        sw_write(&w, NULL, text);
+    }
+    forget_rows(&w);
+    sw_write(&w, NULL, "PERSIST h");
+    sw_write(&w, NULL, "PERSIST z");
+    assert_int_equal(fetched_rows(&w), 2);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct sw_request r = {.slot.owner = "x"};
+        sw_write(&w, &r, cases[i].text);
+        assert_int_equal(fetched_rows(&w), cases[i].rows);
+        assert_string_equal(sw_reply(&r), cases[i].reply);
+        sw_request_clear(&r);
+    }
+    end(&w, NULL, 0);
+}
+
+static void the_rows_of_a_transaction_are_fetched(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct buf parts[3] = {{0}};
+    const struct bytes get[] = {BYTES("GET"), BYTES("a")};
+    const struct bytes hget[] = {BYTES("HGET"), BYTES("h"), BYTES("f9")};
+    exec_encode_watches(&parts[0], NULL, 0);
+    exec_encode_command(&parts[1], &(struct request){REQ_COMMAND, .args = get, .arg_count = 2});
+    exec_encode_command(&parts[2], &(struct request){REQ_COMMAND, .args = hget, .arg_count = 3});
+    const struct bytes args[] = {buf_bytes(&parts[0]), buf_bytes(&parts[1]), buf_bytes(&parts[2])};
+    const struct request exec = {.kind = REQ_EXEC, .args = args, .arg_count = ARRAY_COUNT(args)};
+    for (int writes = 0; writes <= 1; writes++) {
+        struct sw_request r = {.slot.owner = "x"};
+        begin(&w);
+        assert_true(writes ? shard_write(w.shard, &exec, &r.slot)
+                           : shard_read(w.shard, &exec, &r.slot, false));
+        assert_int_equal(fetched_rows(&w), 3);
+        assert_string_equal(sw_reply(&r), "*2\r\n$1\r\n1\r\n$2\r\nv9\r\n");
+        end(&w, &r, 1);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
+        buf_clear(&parts[i]);
+}
+
+static void all_rows_of_a_large_request_are_fetched(void **state)
+{
+    (void)state;
+    enum { KEYS = 3000 };
+    static char names[KEYS][16];
+    static struct bytes args[1 + KEYS];
+    struct sw_world w;
+    for (int i = 0; i < KEYS; i++)
+        args[1 + i] = bytes_of(names[i], (size_t)sprintf(names[i], "key:%d", i));
+    for (int writes = 0; writes <= 1; writes++) {
+        struct sw_request r = {.slot.owner = "x"};
+        const struct request many = {.kind = REQ_COMMAND, .args = args, .arg_count = 1 + KEYS};
+        args[0] = writes ? BYTES("DEL") : BYTES("EXISTS");
+        begin(&w);
+        assert_true(writes ? shard_write(w.shard, &many, &r.slot)
+                           : shard_read(w.shard, &many, &r.slot, false));
+        assert_int_equal(fetched_rows(&w), KEYS);
+        assert_string_equal(sw_reply(&r), ":0\r\n");
+        end(&w, &r, 1);
+    }
+}
+
+static void cold_keys_expire_some_at_a_time_and_are_fetched_first(void **state)
+{
+    (void)state;
+    enum { KEYS = 1000 };
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    char text[64];
+    begin(&w);
+    for (int i = 0; i < KEYS; i++) {
+        sprintf(text, "SET key:%d v PX 60000", i);
+        sw_write(&w, NULL, text);
+    }
+    forget_rows(&w);
+    w.wall_ms += 61000;
+    w.now_us += 200000;
+    turns(&w);
+    assert_in_range(w.fetch_count, 1, 128);
+    assert_int_equal(fetched_rows(&w), KEYS);
+    sw_read(&w, &r, "DBSIZE");
+    turns(&w);
+    assert_string_equal(sw_reply(&r), ":4\r\n");
+    end(&w, &r, 1);
+}
+
+static void the_rows_of_evictions_and_of_a_source_are_fetched(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct buf names = {0};
+    uint8_t head[FOLLOW_HEAD_SIZE];
+    begin(&w);
+    buf_append_be32(&names, 0); /* database, stamp, name */
+    buf_append_be64(&names, 1);
+    buf_append_be32(&names, 1);
+    buf_append_u8(&names, 'c');
+    const struct bytes victims = buf_bytes(&names);
+    shard_write_own(w.shard, &(struct request){REQ_EVICT, .args = &victims, .arg_count = 1});
+    assert_int_equal(fetched_rows(&w), 1);
+    follow_head(FOLLOW_APPLY, 1, 0, head);
+    const struct bytes args[] = {bytes_of(head, sizeof(head)),
+                                 BYTES("INCR a\r\nINCR c\r\nSELECT 1\r\nINCR c\r\n")};
+    shard_write_own(w.shard, &(struct request){REQ_FOLLOW, .args = args, .arg_count = 2});
+    assert_int_equal(fetched_rows(&w), 2);
+    buf_clear(&names);
+    end(&w, NULL, 0);
+}
+
 static bool reads_sleep;
 
 static uint64_t thread_sleeps(void)
@@ -397,6 +567,12 @@ int main(void)
         cmocka_unit_test(each_cold_row_among_others_is_fetched),
         cmocka_unit_test(a_key_with_a_long_name_is_fetched_too),
         cmocka_unit_test(rows_beyond_the_look_ahead_are_fetched_too),
+        cmocka_unit_test(the_row_of_a_write_is_read_once_while_it_is_replicated),
+        cmocka_unit_test(each_element_that_a_command_names_is_fetched),
+        cmocka_unit_test(the_rows_of_a_transaction_are_fetched),
+        cmocka_unit_test(all_rows_of_a_large_request_are_fetched),
+        cmocka_unit_test(cold_keys_expire_some_at_a_time_and_are_fetched_first),
+        cmocka_unit_test(the_rows_of_evictions_and_of_a_source_are_fetched),
         cmocka_unit_test(threads_read_only_while_reads_sleep),
         cmocka_unit_test(who_left_while_his_row_was_read_is_not_answered),
         cmocka_unit_test(a_long_read_sees_its_moment_while_others_go_on),

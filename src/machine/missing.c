@@ -1,0 +1,128 @@
+/* missing.c -- the rows that requests are going to need and memory does not have, for the node to
+ * fetch (node/fetch.c). All of it is a hint: a row that is not told is read by who needs it, and
+ * nonsense is left to machine_apply(). Only rows whose keys are known beforehand are told, not
+ * those that a walk or a script comes to. */
+
+#include "machine/machine_internal.h"
+
+#include "base/encode.h"
+#include "command/keyspec.h"
+#include "keyspace/evict.h"
+#include "keyspace/expire.h"
+
+static const struct element_names no_elements;
+
+/* Who may have to wait for what others write begins to at once: his read goes without. */
+static bool is_waiting_read(const struct command *command)
+{
+    return (command->flags & CMD_READ) && (command->flags & CMD_BLOCKING);
+}
+
+void missing_of_command(struct machine *m, const struct request *r,
+                        const struct missing_rows *missing)
+{
+    struct key_list keys;
+    const struct command *command = ahead_keys(m, r, &keys);
+    if (command == NULL || is_waiting_read(command))
+        return;
+    const uint32_t number = keyspace_database_number(m->keyspace, r->db);
+    const struct element_names elements = ahead_elements(command, r);
+    for (size_t i = 0; i < keys.count; i++)
+        keyspace_tell_missing(m->keyspace, number, r->args[keys.keys[i].position], elements,
+                              missing);
+}
+
+static void of_transaction(struct machine *m, const struct request *r,
+                           const struct missing_rows *missing)
+{
+    struct watch *watches;
+    struct request command;
+    uint32_t count;
+    if (r->arg_count == 0 || !exec_decode_watches(r->args[0], &m->arena, &watches, &count))
+        return;
+    for (uint32_t i = 0; i < count; i++)
+        keyspace_tell_missing(m->keyspace, watches[i].number, watches[i].key, no_elements, missing);
+    for (uint32_t i = 1; i < r->arg_count; i++)
+        if (exec_decode_command(r->args[i], &m->arena, &command))
+            missing_of_command(m, &command, missing);
+}
+
+static void of_due_names(struct machine *m, struct bytes all, const struct missing_rows *missing)
+{
+    struct reader names;
+    reader_init(&names, all);
+    while (reader_left(&names) > 0) {
+        const uint32_t number = reader_be32(&names);
+        const struct bytes name = reader_bytes(&names, reader_be32(&names));
+        if (names.failed)
+            return;
+        keyspace_tell_missing(m->keyspace, number, name, no_elements, missing);
+    }
+}
+
+static void of_victims(struct machine *m, struct bytes all, const struct missing_rows *missing)
+{
+    struct reader names;
+    reader_init(&names, all);
+    while (reader_left(&names) > 0) {
+        const struct evict_name victim = evict_read_name(&names);
+        if (names.failed)
+            return;
+        keyspace_tell_missing(m->keyspace, victim.db, victim.name, no_elements, missing);
+    }
+}
+
+static void of_request(struct machine *m, const struct request *r,
+                       const struct missing_rows *missing)
+{
+    if (r->kind == REQ_COMMAND)
+        missing_of_command(m, r, missing);
+    else if (r->kind == REQ_EXEC)
+        of_transaction(m, r, missing);
+    else if (r->kind == REQ_FOLLOW)
+        follow_tell_missing(m, r, missing);
+    else if (r->kind == REQ_EXPIRE_DUE && r->arg_count == 2)
+        of_due_names(m, r->args[1], missing);
+    else if (r->kind == REQ_EVICT && r->arg_count == 1)
+        of_victims(m, r->args[0], missing);
+}
+
+void machine_tell_missing(struct machine *m, const struct request *r,
+                          const struct missing_rows *missing)
+{
+    of_request(m, r, missing);
+    arena_reset(&m->arena);
+}
+
+/* How many of the keys that are due r deletes, whichever they are. */
+static uint32_t due_limit(const struct request *r)
+{
+    const bool has_limit = r->kind == REQ_EXPIRE_DUE && r->arg_count == 2 && r->args[0].size == 4;
+    return has_limit ? get_le32(r->args[0].data) : 0;
+}
+
+bool machine_tell_entry_missing(struct machine *m, struct bytes payload, bool is_next,
+                                const struct missing_rows *missing)
+{
+    struct entry_head head;
+    struct reader reader;
+    struct request r;
+    struct error e;
+    if (entry_decode(payload, &head, &reader, &e) != STATUS_OK)
+        return true;
+    uint32_t asked = 0, seem_missing = 0, limit = 0;
+    for (uint32_t i = 0; i < head.count; i++, seem_missing >>= 1) {
+        if (i == asked)
+            asked += machine_look_ahead(m, bytes_of(reader.next, reader_left(&reader)),
+                                        &seem_missing);
+        if (!request_decode(&reader, &m->arena, &r))
+            break;
+        if (seem_missing & 1)
+            of_request(m, &r, missing);
+        limit = MAX(limit, due_limit(&r));
+    }
+    arena_reset(&m->arena);
+    if (limit > 0 && is_next)
+        expire_tell_missing(m->keyspace, (struct expire_look){head.clock_ms, limit, limit}, missing);
+    return limit == 0 || is_next;
+}
