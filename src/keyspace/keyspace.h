@@ -170,16 +170,21 @@ bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double
 
 /* Told the rows that the store may have and memory does not, before they are needed. Borrowed. */
 struct missing_rows {
-    void (*tell)(void *context, struct bytes row_key);
+    /* is_walked: it is a key's, and keyspace_read_ahead() is worth its while */
+    void (*tell)(void *context, struct bytes row_key, bool is_walked);
     void *context;
 };
 struct element_names {
     const struct bytes *first; /* and every step-th behind it */
     uint32_t count, step;
+    bool is_walked; /* none are named: the command goes through them */
 };
 /* The row of a key, by its internal database number; if that is there, those of elements. */
 void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes name,
                            struct element_names elements, const struct missing_rows *missing);
+/* By any thread. If this row of a key is a small object's, reads what a walk of it will, so that
+ * the store finds it in memory then. An error is left to that walk. */
+void keyspace_read_ahead(struct kv *kv, struct bytes row_key, struct bytes row);
 
 /* --- walks ------------------------------------------------------------------------------------ */
 

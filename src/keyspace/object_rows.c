@@ -7,6 +7,8 @@
 
 #include "keyspace/object_rows.h"
 
+#include "kv/kv.h"
+
 /* An object up to here is walked in rows that are kept together (cache_cursor_expect_few). */
 #define SMALL_COUNT 512
 #define SMALL_BYTES ((uint64_t)32 << 10)
@@ -62,7 +64,7 @@ void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes nam
     struct bytes key = keyspace_row_key_in(k, number, name), row;
     struct meta meta;
     if (cache_lacks(k->cache, key)) {
-        missing->tell(missing->context, key);
+        missing->tell(missing->context, key, elements.is_walked);
         return;
     }
     if (elements.count == 0 || !cache_peek(k->cache, key, &row) || !meta_parse(key, row, &meta) ||
@@ -72,8 +74,44 @@ void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes nam
     for (size_t i = 0; i < elements.count; i++) {
         key = key_in(k, meta.version, space, elements.first[i * elements.step]);
         if (cache_lacks(k->cache, key))
-            missing->tell(missing->context, key);
+            missing->tell(missing->context, key, false);
     }
+}
+
+/* Where a walk finds the elements; 0: the type has none. */
+static uint8_t walked_space(uint8_t type)
+{
+    switch (type) {
+    case TYPE_HASH:
+        return SPACE_FIELD;
+    case TYPE_SET:
+        return SPACE_MEMBER;
+    case TYPE_ZSET:
+        return SPACE_SCORE;
+    case TYPE_LIST:
+        return SPACE_ELEMENT;
+    case TYPE_STREAM:
+        return SPACE_ENTRY;
+    default:
+        return 0;
+    }
+}
+
+void keyspace_read_ahead(struct kv *kv, struct bytes row_key, struct bytes row)
+{
+    struct meta meta;
+    if (!meta_parse(row_key, row, &meta) || meta.version == 0 || walked_space(meta.type) == 0 ||
+        meta.count > SMALL_COUNT || meta.size_bytes > SMALL_BYTES)
+        return;
+    uint8_t lower[ITEM_KEY_SUBKEY], upper[ITEM_KEY_SUBKEY];
+    item_key(lower, meta.version, walked_space(meta.type));
+    item_key(upper, meta.version, (uint8_t)(walked_space(meta.type) + 1));
+    struct kv_iterator *rows = kv_iterate(
+        kv, (struct kv_range){bytes_of(lower, sizeof(lower)), bytes_of(upper, sizeof(upper))});
+    bool is_row = kv_iterator_first(rows);
+    for (int i = 0; is_row && i < SMALL_COUNT; i++) /* a flush may have brought more since */
+        is_row = kv_iterator_next(rows);
+    kv_iterator_free(rows);
 }
 
 void rows_ask(struct object *o, uint8_t space, struct bytes subkey)

@@ -35,9 +35,10 @@ struct element_names ahead_elements(const struct command *command, const struct 
     if (spec.first == 0 || r->arg_count <= (uint32_t)spec.first + spec.behind)
         return (struct element_names){0};
     if (spec.step == 0)
-        return (struct element_names){&r->args[spec.first], 1, 1};
+        return (struct element_names){&r->args[spec.first], .count = 1, .step = 1};
     const uint32_t last = r->arg_count - 1 - spec.behind, more = (last - spec.first) / spec.step;
-    return (struct element_names){&r->args[last - more * spec.step], more + 1, spec.step};
+    return (struct element_names){&r->args[last - more * spec.step], .count = more + 1,
+                                  .step = spec.step};
 }
 
 /* The first of names, mostly the only one. A write of a sorted set has the score before it. */

@@ -1,7 +1,7 @@
 /* missing.c -- the rows that requests are going to need and memory does not have, for the node to
  * fetch (node/fetch.c). All of it is a hint: a row that is not told is read by who needs it, and
  * nonsense is left to machine_apply(). Only rows whose keys are known beforehand are told, not
- * those that a walk or a script comes to. */
+ * those that a walk or a script comes to; a key that is going to be walked is marked so. */
 
 #include "machine/machine_internal.h"
 
@@ -18,6 +18,14 @@ static bool is_waiting_read(const struct command *command)
     return (command->flags & CMD_READ) && (command->flags & CMD_BLOCKING);
 }
 
+/* Writes are left out: most of them take from an end, and a queue is mostly deleted rows. */
+static bool walks(const struct command *command)
+{
+    const uint32_t types = ACL_HASH | ACL_SET | ACL_SORTEDSET | ACL_LIST | ACL_STREAM | ACL_GEO;
+    return (command->flags & (CMD_READ | CMD_FAST)) == CMD_READ && (command->acl & types) &&
+           command->elements.first == 0;
+}
+
 void missing_of_command(struct machine *m, const struct request *r,
                         const struct missing_rows *missing)
 {
@@ -26,7 +34,8 @@ void missing_of_command(struct machine *m, const struct request *r,
     if (command == NULL || is_waiting_read(command))
         return;
     const uint32_t number = keyspace_database_number(m->keyspace, r->db);
-    const struct element_names elements = ahead_elements(command, r);
+    struct element_names elements = ahead_elements(command, r);
+    elements.is_walked = walks(command);
     for (size_t i = 0; i < keys.count; i++)
         keyspace_tell_missing(m->keyspace, number, r->args[keys.keys[i].position], elements,
                               missing);

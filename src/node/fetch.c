@@ -46,27 +46,40 @@ struct fetch {
     struct kv *kv;
     struct buf key, value;
     uint64_t store_version, slept_us;
-    bool is_timed;
+    bool is_timed, is_walked;
     enum status status;
     uint32_t *rows;       /* counts what its entry or its reads wait for; NULL: nobody waits yet */
     struct batch *reads;  /* NULL: an entry does */
     struct fetch **early; /* its place in fetches.early; NULL: it has none */
 };
 
-/* --- how long reads sleep --------------------------------------------------------------------- */
+/* --- reads, and how long they sleep ----------------------------------------------------------- */
 
 static uint64_t sleeps(const struct shard_options *o)
 {
     return o->thread_sleeps == NULL ? 0 : o->thread_sleeps();
 }
 
-/* slept_us: all of its time, if it slept at all. */
-static enum status timed_get(const struct shard_options *o, struct kv *kv, struct bytes key,
-                             struct buf *value, uint64_t *slept_us)
+struct wanted {
+    struct bytes key;
+    bool is_walked; /* as struct missing_rows tells */
+};
+
+static enum status get(struct kv *kv, struct wanted row, struct buf *value)
 {
     struct error e;
+    const enum status status = kv_get(kv, row.key, value, &e);
+    if (row.is_walked && status == STATUS_OK)
+        keyspace_read_ahead(kv, row.key, buf_bytes(value));
+    return status;
+}
+
+/* slept_us: all of its time, if it slept at all. */
+static enum status timed_get(const struct shard_options *o, struct kv *kv, struct wanted row,
+                             struct buf *value, uint64_t *slept_us)
+{
     const uint64_t before = sleeps(o), began_us = o->clock.boot_us(o->clock.context);
-    const enum status status = kv_get(kv, key, value, &e);
+    const enum status status = get(kv, row, value);
     const uint64_t took_us = o->clock.boot_us(o->clock.context) - began_us;
     *slept_us = took_us > FAST_US && sleeps(o) != before ? took_us : 0;
     return status;
@@ -93,10 +106,9 @@ static bool uses_threads(const struct shard *s, bool is_lone)
 static void work(struct job *job)
 {
     struct fetch *f = container_of(job, struct fetch, job);
-    const struct bytes key = buf_bytes(&f->key);
-    struct error e;
-    f->status = f->is_timed ? timed_get(&f->shard->o, f->kv, key, &f->value, &f->slept_us)
-                            : kv_get(f->kv, key, &f->value, &e);
+    const struct wanted row = {buf_bytes(&f->key), f->is_walked};
+    f->status = f->is_timed ? timed_get(&f->shard->o, f->kv, row, &f->value, &f->slept_us)
+                            : get(f->kv, row, &f->value);
 }
 
 static void fetch_free(struct fetch *f)
@@ -173,16 +185,16 @@ struct search {
     bool is_lone;
 };
 
-static void read_here(struct shard *s, struct bytes key)
+static void read_here(struct shard *s, struct wanted row)
 {
     struct kv *kv = state_store_kv(s->o.store);
     uint64_t slept_us;
-    const enum status status = timed_get(&s->o, kv, key, &s->fetches.value, &slept_us);
+    const enum status status = timed_get(&s->o, kv, row, &s->fetches.value, &slept_us);
     note_time(&s->fetches, slept_us);
-    take(s, key, &s->fetches.value, status, cache_store_version(s->cache));
+    take(s, row.key, &s->fetches.value, status, cache_store_version(s->cache));
 }
 
-static void begin(const struct search *search, struct bytes key, struct fetch **early)
+static void begin(const struct search *search, struct wanted row, struct fetch **early)
 {
     struct shard *s = search->shard;
     struct fetches *all = &s->fetches;
@@ -195,9 +207,10 @@ static void begin(const struct search *search, struct bytes key, struct fetch **
     f->kv = state_store_kv(s->o.store);
     f->store_version = cache_store_version(s->cache);
     buf_reset(&f->key);
-    buf_append_bytes(&f->key, key);
+    buf_append_bytes(&f->key, row.key);
     f->rows = search->rows;
     f->reads = search->reads;
+    f->is_walked = row.is_walked;
     f->early = early;
     if (early != NULL)
         *early = f;
@@ -225,12 +238,13 @@ static bool take_over(const struct search *search, struct bytes key)
     return true;
 }
 
-static void fetch_row(void *context, struct bytes key)
+static void fetch_row(void *context, struct bytes key, bool is_walked)
 {
     const struct search *search = context;
     struct shard *s = search->shard;
+    const struct wanted row = {key, is_walked};
     if (!uses_threads(s, search->is_lone)) {
-        read_here(s, key);
+        read_here(s, row);
         return;
     }
     if (search->reads == NULL)
@@ -238,10 +252,10 @@ static void fetch_row(void *context, struct bytes key)
     if (search->rows == NULL) {
         struct fetch **place = early_place(&s->fetches, key);
         if (*place == NULL) /* else it is left to its entry */
-            begin(search, key, place);
+            begin(search, row, place);
     } else if (*search->rows < (uint32_t)ROWS_FIRST << 2 * search->pass &&
                (search->reads != NULL || !take_over(search, key))) {
-        begin(search, key, NULL);
+        begin(search, row, NULL);
     }
 }
 

@@ -1,0 +1,104 @@
+"""cold_tests.py -- on a slow disk the readers fetch rows, not the thread that serves all clients (src/node/fetch.c)."""
+import os
+import random
+from typing import Callable
+
+from avow import Client, Cluster, Node, Skipped
+from shim import DELAY, READ, BadDisk
+from snapshot_tests import wait_for
+
+ROWS = 2000  # of each kind, a block each
+ASKED = 200
+OBJECTS = 30
+ELEMENTS = 200  # of an object: more than are packed
+
+
+def value(name: object, size: int = 4000) -> bytes:
+    return random.Random(str(name)).randbytes(size)
+
+
+def bytes_read(node: Node) -> tuple[int, int]:
+    """From files: by the main thread, and by all."""
+    def of(directory: str) -> int:
+        with open(directory + "/io") as file:
+            return int(file.readline().split()[1])
+    process = "/proc/%d" % node.process.pid
+    return of("%s/task/%d" % (process, node.process.pid)), of(process)
+
+
+def is_fetched(node: Node, what: str, do: Callable[[], object]) -> None:
+    before = bytes_read(node)
+    do()
+    main, everybody = (now - then for now, then in zip(bytes_read(node), before))
+    assert everybody > 100000, "%s: only %d bytes were read" % (what, everybody)
+    assert main < everybody / 5, "%s: the main thread read %d of %d bytes" % (what, main, everybody)
+
+
+def pipeline(client: Client, requests: list[list[object]]) -> list[object]:
+    for words in requests:
+        client.send(*words)
+    return [client.receive() for _ in requests]
+
+
+def fill(client: Client) -> None:
+    for first in range(0, ROWS, 100):
+        numbers = range(first, first + 100)
+        client.call("MSET", *(word for i in numbers for word in ("key:%d" % i, value(i))))
+        client.call("HSET", "hash", *(word for i in numbers for word in (i, value(i))))
+    for i in range(OBJECTS):
+        client.call("RPUSH", "list:%d" % i, *(value((i, j), 80) for j in range(ELEMENTS)))
+        client.call("HSET", "small:%d" % i, *(word for j in range(ELEMENTS) for word in (j, value((i, j), 80))))
+    client.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+    pipeline(client, [["SET", "due:%d" % i, value(i), "PX", 1] for i in range(ASKED)])
+    client.call("SAVE")
+
+
+def the_data_loop_leaves_cold_rows_to_the_readers() -> None:
+    if not os.path.exists("/proc/self/io"):
+        raise Skipped("the kernel does not count what threads read")
+    with Cluster(1, namespaces=False, options=["--cache-size", "4mb"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        fill(Client(node.address))
+        assert node.terminate(30) == 0
+        disk = BadDisk(node)
+        node.start()
+        cluster.wait_writable()
+        disk.set(DELAY, READ, "state/", 1)
+        client = Client(node.address)
+        parts = (range(first, first + ASKED) for first in range(0, ROWS, ASKED))
+
+        def mget() -> None:
+            numbers = next(parts)
+            assert client.call("MGET", *("key:%d" % i for i in numbers)) == [value(i) for i in numbers]
+
+        def hmget() -> None:
+            assert client.call("HMGET", "hash", *range(ASKED)) == [value(i) for i in range(ASKED)]
+
+        def transaction(command: str, reply: int) -> None:
+            replies = pipeline(client, [["MULTI"], *([command, "key:%d" % i] for i in next(parts)), ["EXEC"]])
+            assert replies[-1] == [reply] * ASKED
+
+        def walks() -> None:
+            words = [word for i in range(OBJECTS) for word in (["LRANGE", "list:%d" % i, 5, 5], ["HVALS", "small:%d" % i])]
+            replies = pipeline(client, [["MULTI"], *words, ["EXEC"]])[-1]
+            assert isinstance(replies, list)
+            assert replies[::2] == [[value((i, 5), 80)] for i in range(OBJECTS)]
+            assert [len(reply) for reply in replies[1::2]] == [ELEMENTS] * OBJECTS
+
+        def expiry() -> None:
+            before = int(node.info("stats")["expired_keys"])
+            client.call("DEBUG", "SET-ACTIVE-EXPIRE", 1)
+            wait_for("keys did not expire", lambda: int(node.info("stats")["expired_keys"]) == before + ASKED)
+
+        is_fetched(node, "the first MGET", mget)
+        is_fetched(node, "HMGET", hmget)
+        is_fetched(node, "a transaction that reads", lambda: transaction("STRLEN", len(value(0))))
+        is_fetched(node, "a transaction that writes", lambda: transaction("DEL", 1))
+        is_fetched(node, "walks of small objects", walks)
+        is_fetched(node, "expiry", expiry)
+        disk.heal()
+        cluster.check_logs()
+
+
+TESTS = [the_data_loop_leaves_cold_rows_to_the_readers]
