@@ -131,7 +131,8 @@ bool machine_tell_entry_missing(struct machine *m, struct bytes payload, bool is
         limit = MAX(limit, due_limit(&r));
     }
     arena_reset(&m->arena);
+    const struct expire_look look = {head.clock_ms, .limit = limit, .missing_max = limit};
     if (limit > 0 && is_next)
-        expire_tell_missing(m->keyspace, (struct expire_look){head.clock_ms, limit, limit}, missing);
+        expire_tell_missing(m->keyspace, look, missing);
     return limit == 0 || is_next;
 }

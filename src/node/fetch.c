@@ -18,9 +18,9 @@
 
 #include <stdlib.h>
 
+#include "base/crc32c.h"
 #include "base/panic.h"
 #include "keyspace/expire.h"
-#include "keyspace/table.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
 
@@ -222,7 +222,7 @@ static void begin(const struct search *search, struct wanted row, struct fetch *
 
 static struct fetch **early_place(struct fetches *all, struct bytes key)
 {
-    return &all->early[table_hash(key) % ARRAY_COUNT(all->early)];
+    return &all->early[crc32c(0, key) % ARRAY_COUNT(all->early)];
 }
 
 /* An entry waits for the early fetch of its row, if there is one, instead of reading it twice. */

@@ -233,7 +233,7 @@ void reads_free_all(struct shard *s);
 
 /* --- fetch.c ---------------------------------------------------------------------------------- */
 
-/* Looks at one request or entry: for keys, for elements, for what was too many or has gone again. */
+/* Over one request or entry: for keys, for elements, for what was too many or has gone again. */
 #define FETCH_PASSES 5
 
 void fetch_open(struct shard *s);
