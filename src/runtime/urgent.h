@@ -8,9 +8,9 @@
  * one a leader lost its leadership under large pipelines. */
 #define CONSENSUS_NICE (-10)
 #define LOG_NICE (-5)
-/* A ninth: all readers together weigh less than two other threads, and a hot key's client waits
- * half as long beside them. Where they fill the processors, they read a tenth less for it. */
-#define READ_NICE 10
+/* All readers together weigh half of one other thread, and a hot key's client waits less than half
+ * as long beside them. Where they fill the processors, they read an eighth less for it. */
+#define READ_NICE 15
 
 /* The calling thread goes before others from now on, where the system allows it (root,
  * CAP_SYS_NICE, or an RLIMIT_NICE of 30, which is LimitNICE=-10 of systemd); elsewhere it stays as
