@@ -121,6 +121,7 @@ typedef void command_run(struct exec *x);
  * it may take an option for one. */
 struct element_spec {
     uint8_t first, step, behind;
+    bool are_all; /* none is named: it reads all of each key, also of a string */
 };
 
 struct command {

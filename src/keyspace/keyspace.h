@@ -168,23 +168,25 @@ uint32_t keyspace_ask(struct keyspace *k, uint32_t db, struct bytes name);
 bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double *score,
                           uint32_t *asked);
 
+/* What a command reads of an object beside the elements that it names. */
+enum walk { WALK_NONE, WALK_SOME, WALK_ALL };
+
 /* Told the rows that the store may have and memory does not, before they are needed. Borrowed. */
 struct missing_rows {
-    /* is_walked: it is a key's, and keyspace_read_ahead() is worth its while */
-    void (*tell)(void *context, struct bytes row_key, bool is_walked);
+    void (*tell)(void *context, struct bytes row_key, enum walk walk);
     void *context;
 };
 struct element_names {
     const struct bytes *first; /* and every step-th behind it */
     uint32_t count, step;
-    bool is_walked; /* none are named: the command goes through them */
+    enum walk walk;
 };
 /* The row of a key, by its internal database number; if that is there, those of elements. */
 void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes name,
                            struct element_names elements, const struct missing_rows *missing);
-/* By any thread. If this row of a key is a small object's, reads what a walk of it will, so that
- * the store finds it in memory then. An error is left to that walk. */
-void keyspace_read_ahead(struct kv *kv, struct bytes row_key, struct bytes row);
+/* By any thread. Reads what such a walk of the object in this row will, as far as that is known,
+ * so that the store finds it in memory then. An error is left to the walk. */
+void keyspace_read_ahead(struct kv *kv, struct bytes row_key, struct bytes row, enum walk walk);
 
 /* --- walks ------------------------------------------------------------------------------------ */
 

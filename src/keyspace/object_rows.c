@@ -12,6 +12,9 @@
 /* An object up to here is walked in rows that are kept together (cache_cursor_expect_few). */
 #define SMALL_COUNT 512
 #define SMALL_BYTES ((uint64_t)32 << 10)
+/* All of a larger one is a long read (command/long_read.h), which has a thread of its own. */
+#define AHEAD_COUNT 16384
+#define AHEAD_BYTES ((uint64_t)4 << 20)
 
 /* The row's key, in memory of the keyspace that holds until the next call. */
 static struct bytes key_in(struct keyspace *k, uint64_t version, uint8_t space, struct bytes subkey)
@@ -64,7 +67,7 @@ void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes nam
     struct bytes key = keyspace_row_key_in(k, number, name), row;
     struct meta meta;
     if (cache_lacks(k->cache, key)) {
-        missing->tell(missing->context, key, elements.is_walked);
+        missing->tell(missing->context, key, elements.walk);
         return;
     }
     if (elements.count == 0 || !cache_peek(k->cache, key, &row) || !meta_parse(key, row, &meta) ||
@@ -74,7 +77,7 @@ void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes nam
     for (size_t i = 0; i < elements.count; i++) {
         key = key_in(k, meta.version, space, elements.first[i * elements.step]);
         if (cache_lacks(k->cache, key))
-            missing->tell(missing->context, key, false);
+            missing->tell(missing->context, key, WALK_NONE);
     }
 }
 
@@ -82,6 +85,8 @@ void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes nam
 static uint8_t walked_space(uint8_t type)
 {
     switch (type) {
+    case TYPE_STRING:
+        return SPACE_CHUNK;
     case TYPE_HASH:
         return SPACE_FIELD;
     case TYPE_SET:
@@ -97,11 +102,15 @@ static uint8_t walked_space(uint8_t type)
     }
 }
 
-void keyspace_read_ahead(struct kv *kv, struct bytes row_key, struct bytes row)
+void keyspace_read_ahead(struct kv *kv, struct bytes row_key, struct bytes row, enum walk walk)
 {
     struct meta meta;
-    if (!meta_parse(row_key, row, &meta) || meta.version == 0 || walked_space(meta.type) == 0 ||
-        meta.count > SMALL_COUNT || meta.size_bytes > SMALL_BYTES)
+    if (walk == WALK_NONE || !meta_parse(row_key, row, &meta) || meta.version == 0 ||
+        walked_space(meta.type) == 0)
+        return;
+    const uint64_t count_max = walk == WALK_ALL ? AHEAD_COUNT : SMALL_COUNT;
+    if ((meta.type != TYPE_STRING && meta.count > count_max) ||
+        meta.size_bytes > (walk == WALK_ALL ? AHEAD_BYTES : SMALL_BYTES))
         return;
     uint8_t lower[ITEM_KEY_SUBKEY], upper[ITEM_KEY_SUBKEY];
     item_key(lower, meta.version, walked_space(meta.type));
@@ -109,7 +118,7 @@ void keyspace_read_ahead(struct kv *kv, struct bytes row_key, struct bytes row)
     struct kv_iterator *rows = kv_iterate(
         kv, (struct kv_range){bytes_of(lower, sizeof(lower)), bytes_of(upper, sizeof(upper))});
     bool is_row = kv_iterator_first(rows);
-    for (int i = 0; is_row && i < SMALL_COUNT; i++) /* a flush may have brought more since */
+    for (uint64_t i = 0; is_row && i < count_max; i++) /* a flush may have brought more since */
         is_row = kv_iterator_next(rows);
     kv_iterator_free(rows);
 }

@@ -18,12 +18,15 @@ static bool is_waiting_read(const struct command *command)
     return (command->flags & CMD_READ) && (command->flags & CMD_BLOCKING);
 }
 
-/* Writes are left out: most of them take from an end, and a queue is mostly deleted rows. */
-static bool walks(const struct command *command)
+/* Writes that take some are left out: mostly from an end, and a queue is mostly deleted rows. */
+static enum walk walk_of(const struct command *command)
 {
+    if (command->elements.are_all)
+        return WALK_ALL;
     const uint32_t types = ACL_HASH | ACL_SET | ACL_SORTEDSET | ACL_LIST | ACL_STREAM | ACL_GEO;
-    return (command->flags & (CMD_READ | CMD_FAST)) == CMD_READ && (command->acl & types) &&
-           command->elements.first == 0;
+    const bool is_slow_read = (command->flags & (CMD_READ | CMD_FAST)) == CMD_READ;
+    const bool walks = is_slow_read && (command->acl & types) && command->elements.first == 0;
+    return walks ? WALK_SOME : WALK_NONE;
 }
 
 void missing_of_command(struct machine *m, const struct request *r,
@@ -35,7 +38,7 @@ void missing_of_command(struct machine *m, const struct request *r,
         return;
     const uint32_t number = keyspace_database_number(m->keyspace, r->db);
     struct element_names elements = ahead_elements(command, r);
-    elements.is_walked = walks(command);
+    elements.walk = walk_of(command);
     for (size_t i = 0; i < keys.count; i++)
         keyspace_tell_missing(m->keyspace, number, r->args[keys.keys[i].position], elements,
                               missing);
@@ -119,14 +122,15 @@ bool machine_tell_entry_missing(struct machine *m, struct bytes payload, bool is
     struct error e;
     if (entry_decode(payload, &head, &reader, &e) != STATUS_OK)
         return true;
+    const bool is_own = head.origin == m->options.self && head.boot == m->options.boot;
     uint32_t asked = 0, seem_missing = 0, limit = 0;
     for (uint32_t i = 0; i < head.count; i++, seem_missing >>= 1) {
         if (i == asked)
-            asked += machine_look_ahead(m, bytes_of(reader.next, reader_left(&reader)),
-                                        &seem_missing);
+            asked +=
+                machine_look_ahead(m, bytes_of(reader.next, reader_left(&reader)), &seem_missing);
         if (!request_decode(&reader, &m->arena, &r))
             break;
-        if (seem_missing & 1)
+        if ((seem_missing & 1) && (is_own || !(r.flags & REQUEST_READ)))
             of_request(m, &r, missing);
         limit = MAX(limit, due_limit(&r));
     }

@@ -56,9 +56,8 @@ enum script_way machine_script_way(struct machine *m, const struct command *c,
     if (stored && (is_ro || is_declared_to_read(script_source(m->keyspace, sha))))
         return SCRIPT_READS;
     sha1_print(sha, hex);
-    const uint64_t hint = has_source && !stored
-                              ? script_hint_of_shape(r->args[1])
-                              : script_hint_of_name(bytes_of(hex, SHA1_HEX_SIZE));
+    const uint64_t hint = has_source && !stored ? script_hint_of_shape(r->args[1])
+                                                : script_hint_of_name(bytes_of(hex, SHA1_HEX_SIZE));
     return !is_ro && script_has_written(m, hint) ? SCRIPT_TO_LOG : SCRIPT_TRY_READ;
 }
 
@@ -72,8 +71,7 @@ static bool mentions_publish(struct bytes text)
     return false;
 }
 
-bool machine_script_may_publish(struct machine *m, const struct command *c,
-                                const struct request *r)
+bool machine_script_may_publish(struct machine *m, const struct command *c, const struct request *r)
 {
     uint8_t sha[SHA1_SIZE];
     if (!(c->flags & CMD_TRY_READ) || (c->flags & CMD_READ))
@@ -105,8 +103,12 @@ struct request machine_script_store(const struct request *r, struct arena *arena
     args[0] = BYTES("script");
     args[1] = BYTES("load");
     args[2] = r->args[1];
-    return (struct request){.kind = REQ_COMMAND, .flags = REQUEST_SHA, .db = r->db,
-                            .user = ACL_NODE_USER, .args = args, .arg_count = 3};
+    return (struct request){.kind = REQ_COMMAND,
+                            .flags = REQUEST_SHA,
+                            .db = r->db,
+                            .user = ACL_NODE_USER,
+                            .args = args,
+                            .arg_count = 3};
 }
 
 void machine_script_shorten(struct machine *m, struct request *r, struct arena *arena)

@@ -46,7 +46,8 @@ struct fetch {
     struct kv *kv;
     struct buf key, value;
     uint64_t store_version, slept_us;
-    bool is_timed, is_walked;
+    enum walk walk;
+    bool is_timed;
     enum status status;
     uint32_t *rows;       /* counts what its entry or its reads wait for; NULL: nobody waits yet */
     struct batch *reads;  /* NULL: an entry does */
@@ -62,15 +63,15 @@ static uint64_t sleeps(const struct shard_options *o)
 
 struct wanted {
     struct bytes key;
-    bool is_walked; /* as struct missing_rows tells */
+    enum walk walk;
 };
 
 static enum status get(struct kv *kv, struct wanted row, struct buf *value)
 {
     struct error e;
     const enum status status = kv_get(kv, row.key, value, &e);
-    if (row.is_walked && status == STATUS_OK)
-        keyspace_read_ahead(kv, row.key, buf_bytes(value));
+    if (status == STATUS_OK)
+        keyspace_read_ahead(kv, row.key, buf_bytes(value), row.walk);
     return status;
 }
 
@@ -106,7 +107,7 @@ static bool uses_threads(const struct shard *s, bool is_lone)
 static void work(struct job *job)
 {
     struct fetch *f = container_of(job, struct fetch, job);
-    const struct wanted row = {buf_bytes(&f->key), f->is_walked};
+    const struct wanted row = {buf_bytes(&f->key), f->walk};
     f->status = f->is_timed ? timed_get(&f->shard->o, f->kv, row, &f->value, &f->slept_us)
                             : get(f->kv, row, &f->value);
 }
@@ -210,7 +211,7 @@ static void begin(const struct search *search, struct wanted row, struct fetch *
     buf_append_bytes(&f->key, row.key);
     f->rows = search->rows;
     f->reads = search->reads;
-    f->is_walked = row.is_walked;
+    f->walk = row.walk;
     f->early = early;
     if (early != NULL)
         *early = f;
@@ -238,11 +239,11 @@ static bool take_over(const struct search *search, struct bytes key)
     return true;
 }
 
-static void fetch_row(void *context, struct bytes key, bool is_walked)
+static void fetch_row(void *context, struct bytes key, enum walk walk)
 {
     const struct search *search = context;
     struct shard *s = search->shard;
-    const struct wanted row = {key, is_walked};
+    const struct wanted row = {key, walk};
     if (!uses_threads(s, search->is_lone)) {
         read_here(s, row);
         return;

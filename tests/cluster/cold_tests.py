@@ -10,6 +10,7 @@ from snapshot_tests import wait_for
 ROWS = 2000  # of each kind, a block each
 ASKED = 200
 OBJECTS = 30
+LONG_BYTES = 500000
 ELEMENTS = 200  # of an object: more than are packed
 
 
@@ -48,6 +49,8 @@ def fill(client: Client) -> None:
     for i in range(OBJECTS):
         client.call("RPUSH", "list:%d" % i, *(value((i, j), 80) for j in range(ELEMENTS)))
         client.call("HSET", "small:%d" % i, *(word for j in range(ELEMENTS) for word in (j, value((i, j), 80))))
+    client.call("SET", "long", value("long", LONG_BYTES))
+    client.call("SADD", "set", *(value(i, 200) for i in range(ROWS)))
     client.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
     pipeline(client, [["SET", "due:%d" % i, value(i), "PX", 1] for i in range(ASKED)])
     client.call("SAVE")
@@ -86,6 +89,11 @@ def the_data_loop_leaves_cold_rows_to_the_readers() -> None:
             assert replies[::2] == [[value((i, 5), 80)] for i in range(OBJECTS)]
             assert [len(reply) for reply in replies[1::2]] == [ELEMENTS] * OBJECTS
 
+        def wholes() -> None:
+            replies = pipeline(client, [["MULTI"], ["GET", "long"], ["SMEMBERS", "set"], ["PING"], ["EXEC"]])[-1]
+            assert isinstance(replies, list)
+            assert replies[0] == value("long", LONG_BYTES) and len(replies[1]) == ROWS
+
         def expiry() -> None:
             before = int(node.info("stats")["expired_keys"])
             client.call("DEBUG", "SET-ACTIVE-EXPIRE", 1)
@@ -96,6 +104,7 @@ def the_data_loop_leaves_cold_rows_to_the_readers() -> None:
         is_fetched(node, "a transaction that reads", lambda: transaction("STRLEN", len(value(0))))
         is_fetched(node, "a transaction that writes", lambda: transaction("DEL", 1))
         is_fetched(node, "walks of small objects", walks)
+        is_fetched(node, "a long string and a whole set", wholes)
         is_fetched(node, "expiry", expiry)
         disk.heal()
         cluster.check_logs()

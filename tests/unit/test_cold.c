@@ -290,6 +290,21 @@ static void the_row_of_a_write_is_read_once_while_it_is_replicated(void **state)
     end(&w, r, 2);
 }
 
+static void a_read_in_the_log_is_fetched_for_by_its_origin_alone(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin(&w);
+    sw_write(&w, NULL, "INCR a");
+    sw_ride(&w, &r, "GET b");
+    assert_int_equal(fetched_rows(&w), 2);
+    assert_string_equal(sw_reply(&r), "$1\r\n2\r\n");
+    sw_crash(&w, KV_MEM_POWER_LOSS); /* the next life applies the entry as another node does */
+    assert_int_equal(fetched_rows(&w), 1);
+    end(&w, &r, 1);
+}
+
 static void each_element_that_a_command_names_is_fetched(void **state)
 {
     (void)state;
@@ -568,6 +583,7 @@ int main(void)
         cmocka_unit_test(a_key_with_a_long_name_is_fetched_too),
         cmocka_unit_test(rows_beyond_the_look_ahead_are_fetched_too),
         cmocka_unit_test(the_row_of_a_write_is_read_once_while_it_is_replicated),
+        cmocka_unit_test(a_read_in_the_log_is_fetched_for_by_its_origin_alone),
         cmocka_unit_test(each_element_that_a_command_names_is_fetched),
         cmocka_unit_test(the_rows_of_a_transaction_are_fetched),
         cmocka_unit_test(all_rows_of_a_large_request_are_fetched),
