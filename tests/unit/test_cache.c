@@ -618,6 +618,7 @@ static void a_cut_is_read_while_all_changes(void **state)
     cache_free(r->cache);
     kv_close(r->kv);
     kv_mem_disk_free(disk);
+    buf_clear(&r->fetched);
     model_clear(&r->model);
     for (uint32_t n = 0; n < CACHE_SAVEPOINTS_MAX; n++)
         model_clear(&r->saved[n]);
