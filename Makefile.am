@@ -18,7 +18,9 @@ EXTRA_DIST = \
 	$(wildcard $(srcdir)/src/*/README.md)
 TESTS = $(check_PROGRAMS) $(dist_check_SCRIPTS)
 TSAN_OPTIONS_OURS = suppressions=$(abs_top_srcdir)/tests/tsan.supp
+# A row of the cache keeps the pointer to its value right behind its key.
 TESTS_ENVIRONMENT = srcdir='$(abs_top_srcdir)'; export srcdir; \
+	LSAN_OPTIONS=use_unaligned=1; export LSAN_OPTIONS; \
 	TSAN_OPTIONS='$(TSAN_OPTIONS_OURS)'; export TSAN_OPTIONS;
 
 avow_server_SOURCES = src/main.c

@@ -162,7 +162,8 @@ static int mistakes(const struct config *config, const struct error *e)
 
 static int tell_notes(const struct config *config)
 {
-    fwrite(buf_data(&config->notes), 1, config->notes.size, stdout);
+    if (config->notes.size > 0)
+        fwrite(buf_data(&config->notes), 1, config->notes.size, stdout);
     return 0;
 }
 

@@ -269,7 +269,8 @@ enum status backup_commit(struct backup_writer *w, struct error *e)
     char path[DISK_PATH_MAX], final[DISK_PATH_MAX];
     struct buf bytes = {0};
     struct backup_manifest *m = &w->manifest;
-    qsort(m->files, m->count, sizeof(*m->files), by_name);
+    if (m->count > 0)
+        qsort(m->files, m->count, sizeof(*m->files), by_name);
     backup_manifest_encode(m, &bytes);
     enum status status = disk_join(path, w->part, "MANIFEST", e);
     if (status == STATUS_OK)

@@ -178,7 +178,9 @@ static void compact(struct log_store *store, uint64_t index, uint64_t term)
     while (gone + 1 < store->config_count && store->configs[gone + 1] <= index)
         batch_delete(store, LOG_CONFIG, store->configs[gone++]);
     store->config_count -= gone;
-    memmove(store->configs, store->configs + gone, store->config_count * sizeof(*store->configs));
+    if (gone > 0)
+        memmove(store->configs, store->configs + gone,
+                store->config_count * sizeof(*store->configs));
     put_base(store, index, term);
     batch_delete_range(store, LOG_ENTRY, 0, index + 1);
 }

@@ -248,7 +248,7 @@ void lua_push_error(lua_State *L, struct bytes text)
     struct bytes code = BYTES("ERR");
     if (text.size > 0 && *bytes_data(text) == '-') {
         text = bytes_from(text, 1);
-        const uint8_t *space = memchr(text.data, ' ', text.size);
+        const uint8_t *space = text.size == 0 ? NULL : memchr(text.data, ' ', text.size);
         if (space != NULL) {
             code = bytes_of(text.data, (size_t)(space - bytes_data(text)));
             text = bytes_from(text, code.size + 1);
