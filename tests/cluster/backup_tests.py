@@ -321,6 +321,7 @@ def a_snapshot_calls_a_backup_off():
         late.kill()
         fill(cluster.nodes[0], "missed", 3000)
         time.sleep(1)  # what somebody lacks who was heard within an election timeout stays in the log
+        fill(cluster.nodes[0], "last", 1)  # the log is cut after a flush, and all before may have been flushed by now
         for node in cluster.nodes[:2]:
             node.call("SAVE")
         late.start()
