@@ -76,6 +76,15 @@ bool bytes_equal_nocase_string(struct bytes a, const char *b);
 bool bytes_to_int64(struct bytes b, int64_t *value);
 bool bytes_to_uint64(struct bytes b, uint64_t *value);
 
+/* The value of a hexadecimal digit, of either case; -1: c is none. */
+static inline int hex_digit(uint8_t c)
+{
+    if (c >= '0' && c <= '9')
+        return c - '0';
+    c |= 0x20;
+    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
 /* Decimal digits of value, written into digits. */
 struct bytes bytes_from_int64(int64_t value, char digits[static INT64_DIGITS]);
 struct bytes bytes_from_uint64(uint64_t value, char digits[static INT64_DIGITS]);

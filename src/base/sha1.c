@@ -87,14 +87,6 @@ void sha1_hex(struct bytes b, char hex[static SHA1_HEX_SIZE + 1])
     sha1_print(digest, hex);
 }
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 bool sha1_parse(struct bytes hex, uint8_t digest[static SHA1_SIZE])
 {
     if (hex.size != SHA1_HEX_SIZE)

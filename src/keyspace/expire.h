@@ -3,6 +3,7 @@
 #ifndef KEYSPACE_EXPIRE_H
 #define KEYSPACE_EXPIRE_H
 
+#include "base/encode.h"
 #include "keyspace/keyspace.h"
 
 struct object;
@@ -23,6 +24,19 @@ struct expire_look {
 };
 uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
                              const struct missing_rows *missing);
+
+/* One name of keyspace_met_due(), taken from the reader; it may be nonsense (its failed). */
+struct due_name {
+    uint32_t db; /* internal number */
+    struct bytes name;
+};
+static inline struct due_name expire_read_name(struct reader *names)
+{
+    struct due_name n;
+    n.db = reader_be32(names);
+    n.name = reader_bytes(names, reader_be32(names));
+    return n;
+}
 
 /* Deletes the key if it is due now, or its fields that are. internal_db as in keyspace_met_due. */
 bool expire_key(struct keyspace *k, uint32_t internal_db, struct bytes name);

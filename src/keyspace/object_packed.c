@@ -53,18 +53,6 @@ static size_t sized(struct bytes b)
     return length + b.size;
 }
 
-/* The one space that the image of a type has; streams have several. */
-static uint8_t space_of_type(enum type type)
-{
-    switch (type) {
-    case TYPE_LIST: case TYPE_ARRAY: return SPACE_ELEMENT;
-    case TYPE_SET: return SPACE_MEMBER;
-    case TYPE_ZSET: return SPACE_SCORE;
-    case TYPE_HASH: return SPACE_FIELD;
-    default: return 0;
-    }
-}
-
 static bool has_spaces(const struct object *o)
 {
     return o->type == TYPE_STREAM || object_is_timed(o);

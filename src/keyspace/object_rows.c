@@ -84,22 +84,9 @@ void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes nam
 /* Where a walk finds the elements; 0: the type has none. */
 static uint8_t walked_space(uint8_t type)
 {
-    switch (type) {
-    case TYPE_STRING:
+    if (type == TYPE_STRING)
         return SPACE_CHUNK;
-    case TYPE_HASH:
-        return SPACE_FIELD;
-    case TYPE_SET:
-        return SPACE_MEMBER;
-    case TYPE_ZSET:
-        return SPACE_SCORE;
-    case TYPE_LIST:
-        return SPACE_ELEMENT;
-    case TYPE_STREAM:
-        return SPACE_ENTRY;
-    default:
-        return 0;
-    }
+    return type == TYPE_STREAM ? SPACE_ENTRY : space_of_type((enum type)type);
 }
 
 void keyspace_read_ahead(struct kv *kv, struct bytes row_key, struct bytes row, enum walk walk)

@@ -25,6 +25,18 @@ static inline bool space_is_counted(uint8_t space)
     return space_is_hashed(space) || space == SPACE_ELEMENT || space == SPACE_ENTRY;
 }
 
+/* The one space that the image of a type has; streams have several. */
+static inline uint8_t space_of_type(enum type type)
+{
+    switch (type) {
+    case TYPE_LIST: case TYPE_ARRAY: return SPACE_ELEMENT;
+    case TYPE_SET: return SPACE_MEMBER;
+    case TYPE_ZSET: return SPACE_SCORE;
+    case TYPE_HASH: return SPACE_FIELD;
+    default: return 0;
+    }
+}
+
 /* --- deadlines of fields (object_deadline.c) -------------------------------------------------- */
 
 /* A hash of which a field has had a deadline keeps the earliest one as a field of its meta row. */

@@ -171,11 +171,10 @@ static void run_expire_due(const struct machine *m, struct exec *x, const struct
         return;
     reader_init(&names, r->args[1]);
     while (reader_left(&names) > 0) {
-        const uint32_t db = reader_be32(&names);
-        const struct bytes name = reader_bytes(&names, reader_be32(&names));
+        const struct due_name due = expire_read_name(&names);
         if (names.failed)
             panic("a committed expiry has malformed names");
-        expire_key(x->keyspace, db, name);
+        expire_key(x->keyspace, due.db, due.name);
     }
     const uint32_t limit = get_le32(r->args[0].data);
     if (limit > 0)

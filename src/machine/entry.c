@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "command/secrets.h"
 #include "keyspace/evict.h"
+#include "keyspace/expire.h"
 #include "machine/follow.h"
 
 #define REQUEST_HEAD_SIZE 11 /* kind:1 flags:1 db:1 user:4 argc:4 */
@@ -159,10 +160,8 @@ static bool names_are_valid(struct bytes names)
 {
     struct reader r;
     reader_init(&r, names);
-    while (reader_left(&r) > 0 && !r.failed) {
-        reader_be32(&r);
-        reader_bytes(&r, reader_be32(&r));
-    }
+    while (reader_left(&r) > 0 && !r.failed)
+        expire_read_name(&r);
     return !r.failed;
 }
 

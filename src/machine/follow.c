@@ -243,9 +243,9 @@ static void refuse(struct exec *x, const struct resp_request *r, struct bytes er
                  (const char *)bytes_data(key));
 }
 
-/* Up to the first that is refused: the position is where that one begins. */
 static const struct resp_limits limits = {SIZE_MAX / 2, RESP_ARGS_MAX, RESP_INLINE_MAX, true};
 
+/* Up to the first that is refused: the position is where that one begins. */
 static void apply(struct run *run, struct exec *x, struct bytes commands)
 {
     struct machine *m = run->machine;

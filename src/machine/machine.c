@@ -219,7 +219,7 @@ static void apply_data(struct machine *m, const struct machine_entry *entry)
         .machine = m,
         .head = &head,
         .origin = &origin,
-        .own = head.origin == m->options.self && head.boot == m->options.boot,
+        .own = entry_is_own(m, &head),
         .term = entry->term,
         .shows_life = m->level >= FEATURE_LEVEL_PRESENCE && origin.term != entry->term,
     };

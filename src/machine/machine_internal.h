@@ -70,6 +70,12 @@ struct run {
     bool waits;            /* the request has no reply yet */
 };
 
+/* It came from this life of this node, whose clients wait for it. */
+static inline bool entry_is_own(const struct machine *m, const struct entry_head *head)
+{
+    return head->origin == m->options.self && head->boot == m->options.boot;
+}
+
 /* --- apply.c ---------------------------------------------------------------------------------- */
 
 /* Runs the request of run and replies to who waits for it. */

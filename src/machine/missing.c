@@ -64,11 +64,10 @@ static void of_due_names(struct machine *m, struct bytes all, const struct missi
     struct reader names;
     reader_init(&names, all);
     while (reader_left(&names) > 0) {
-        const uint32_t number = reader_be32(&names);
-        const struct bytes name = reader_bytes(&names, reader_be32(&names));
+        const struct due_name due = expire_read_name(&names);
         if (names.failed)
             return;
-        keyspace_tell_missing(m->keyspace, number, name, no_elements, missing);
+        keyspace_tell_missing(m->keyspace, due.db, due.name, no_elements, missing);
     }
 }
 
@@ -122,7 +121,7 @@ bool machine_tell_entry_missing(struct machine *m, struct bytes payload, bool is
     struct error e;
     if (entry_decode(payload, &head, &reader, &e) != STATUS_OK)
         return true;
-    const bool is_own = head.origin == m->options.self && head.boot == m->options.boot;
+    const bool is_own = entry_is_own(m, &head);
     uint32_t asked = 0, seem_missing = 0, limit = 0;
     for (uint32_t i = 0; i < head.count; i++, seem_missing >>= 1) {
         if (i == asked)
