@@ -197,7 +197,7 @@ const struct command array_ring_commands[] = {
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N)",
      .summary = "Sets elements from an array's cursor on, and moves it."},
     {.name = "arlastitems", .run = arlastitems, .arity = -3, .level = ARRAY_LEVEL,
-     .flags = CMD_READ,
+     .flags = CMD_READ, .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N)",
      .summary = "The elements that were inserted last."},

@@ -300,6 +300,7 @@ const struct command array_search_commands[] = {
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N*M)",
      .summary = "Where the elements are that a text, pattern or regular expression fits."},
     {.name = "arop", .run = arop, .arity = -5, .level = ARRAY_LEVEL, .flags = CMD_READ,
+     .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N)",
      .summary = "What the elements within a range come to: a sum, an extreme, bits, a count."},

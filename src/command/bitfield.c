@@ -209,6 +209,7 @@ const struct command bitfield_commands[] = {
      .acl = ACL_BITMAP, .group = "bitmap", .since = "3.2.0", .complexity = "O(1)",
      .summary = "Reads, sets and adds to integers of any width within a string."},
     {.name = "bitfield_ro", .run = bitfield_ro, .arity = -2, .flags = CMD_READ | CMD_FAST,
+     .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_BITMAP, .group = "bitmap", .since = "6.0.0", .complexity = "O(1)",
      .summary = "Reads integers of any width within a string."},

@@ -424,7 +424,7 @@ static void bitop(struct exec *x)
 }
 
 const struct command bitmap_commands[] = {
-    {.name = "bitcount", .run = bitcount, .arity = -2, .flags = CMD_READ,
+    {.name = "bitcount", .run = bitcount, .arity = -2, .flags = CMD_READ, .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_BITMAP, .group = "bitmap", .since = "2.6.0", .complexity = "O(N)",
      .summary = "How many bits are set."},
@@ -433,16 +433,17 @@ const struct command bitmap_commands[] = {
      .acl = ACL_BITMAP, .group = "bitmap", .since = "2.6.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Combines strings bit by bit."},
-    {.name = "bitpos", .run = bitpos, .arity = -3, .flags = CMD_READ,
+    {.name = "bitpos", .run = bitpos, .arity = -3, .flags = CMD_READ, .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_BITMAP, .group = "bitmap", .since = "2.8.7", .complexity = "O(N)",
      .summary = "Where the first bit of a kind is."},
-    {.name = "getbit", .run = getbit, .arity = 3, .flags = CMD_READ | CMD_FAST,
+    {.name = "getbit", .run = getbit, .arity = 3, .flags = CMD_READ | CMD_FAST, .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_BITMAP, .group = "bitmap", .since = "2.2.0", .complexity = "O(1)",
      .summary = "One bit of a string."},
     {.name = "setbit", .run = setbit, .arity = 4, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_UPDATE)},
+     .reads_like = "getbit $1 $2",
      .acl = ACL_BITMAP, .group = "bitmap", .since = "2.2.0", .complexity = "O(1)",
      .summary = "Sets one bit of a string."},
     {.name = NULL},

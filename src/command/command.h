@@ -111,6 +111,7 @@ struct exec {
     uint64_t long_rows;              /* from so many on a read is long (long_read.h); 0: never */
     struct long_read *long_read;     /* it was: what is left for a worker */
     bool is_in_worker;               /* this is that run */
+    bool is_rehearsal;               /* rehearsal.h */
     struct acl *acl;                 /* all users (acl_user.h); NULL: nobody asks for rights */
 };
 
@@ -121,7 +122,6 @@ typedef void command_run(struct exec *x);
  * it may take an option for one. */
 struct element_spec {
     uint8_t first, step, behind;
-    bool are_all; /* none is named: it reads all of each key, also of a string */
 };
 
 struct command {
@@ -136,6 +136,10 @@ struct command {
     uint32_t acl;              /* ACL categories beyond those that follow from flags */
     struct key_spec keys[KEY_SPECS_MAX]; /* up to the first without flags */
     struct element_spec elements;        /* first 0: it names none */
+    bool walks;                /* it reads rows that it does not name, and may be rehearsed
+                                  (rehearsal.h): CMD_READ, no host, memory within its room */
+    const char *reads_like;    /* a write that reads such rows: what is rehearsed in its stead, with
+                                  $1 to $9 for its arguments. NULL: nothing */
     const char *group;         /* "string", "generic", "connection" ... */
     const char *since, *complexity, *summary;
     const char *tips;          /* apart by spaces; NULL: none */

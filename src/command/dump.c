@@ -268,7 +268,7 @@ static void restore(struct exec *x)
 }
 
 const struct command dump_commands[] = {
-    {.name = "dump", .run = dump, .arity = 2, .flags = CMD_READ,
+    {.name = "dump", .run = dump, .arity = 2, .flags = CMD_READ, .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_KEYSPACE, .group = "generic", .since = "2.6.0", .complexity = "O(N)",
      .summary = "A key's value in serialized form.", .tips = "nondeterministic_output"},

@@ -414,7 +414,7 @@ static const struct command object_subcommands[] = {
 
 const struct command generic_commands[] = {
     {.name = "clusterscan", .run = clusterscan, .arity = -2, .level = 6,
-     .flags = CMD_READ | CMD_NO_TOUCH, .keys = {KEY(1, KEY_NOT_KEY)},
+     .flags = CMD_READ | CMD_NO_TOUCH, .keys = {KEY(1, KEY_NOT_KEY)}, .walks = true,
      .acl = ACL_KEYSPACE, .group = "cluster", .since = "9.1.0", .complexity = "O(1)",
      .summary = "Walks over the keys of all nodes step by step.",
      .tips = "nondeterministic_output request_policy:special response_policy:special"},
@@ -454,6 +454,7 @@ const struct command generic_commands[] = {
      .summary = "Facts about the object behind a key.",
      .subcommands = object_subcommands},
     {.name = "randomkey", .run = randomkey, .arity = 1, .flags = CMD_READ | CMD_NO_TOUCH,
+     .walks = true,
      .acl = ACL_KEYSPACE, .group = "generic", .since = "1.0.0", .complexity = "O(1)",
      .summary = "Some key of the database.",
      .tips = "request_policy:all_shards nondeterministic_output"},
@@ -465,7 +466,7 @@ const struct command generic_commands[] = {
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE), KEY(2, KEY_OW | KEY_INSERT)},
      .acl = ACL_KEYSPACE, .group = "generic", .since = "1.0.0", .complexity = "O(1)",
      .summary = "Gives a key another name, if that is free."},
-    {.name = "scan", .run = scan, .arity = -2, .flags = CMD_READ | CMD_NO_TOUCH,
+    {.name = "scan", .run = scan, .arity = -2, .flags = CMD_READ | CMD_NO_TOUCH, .walks = true,
      .acl = ACL_KEYSPACE, .group = "generic", .since = "2.8.0", .complexity = "O(1)",
      .summary = "Walks over the keys step by step.",
      .tips = "nondeterministic_output request_policy:special"},

@@ -275,10 +275,11 @@ static void pfselftest(struct exec *x)
 const struct command hll_commands[] = {
     {.name = "pfadd", .run = pfadd, .arity = -2, .flags = CMD_WRITE | CMD_DENY_OOM | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_INSERT)},
+     .reads_like = "get $1",
      .acl = ACL_HYPERLOGLOG, .group = "hyperloglog", .since = "2.8.9", .complexity = "O(1)",
      .summary = "Adds elements to a HyperLogLog."},
     {.name = "pfcount", .run = pfcount, .arity = -2,
-     .flags = CMD_READ | CMD_MAY_REPLICATE,
+     .flags = CMD_READ | CMD_MAY_REPLICATE, .walks = true,
      .keys = {KEY_RANGE(1, -1, 1, KEY_RW | KEY_ACCESS, .note = NOTE_PFCOUNT)},
      .acl = ACL_HYPERLOGLOG, .group = "hyperloglog", .since = "2.8.9", .complexity = "O(1)",
      .summary = "How many different elements were added, nearly."},

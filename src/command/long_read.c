@@ -9,7 +9,7 @@
 #include "keyspace/object.h"
 #include "keyspace/view.h"
 
-#define ROW_BYTES 256    /* take as long to read as one row more */
+#define ROW_BYTES (LONG_READ_BYTES / LONG_READ_ROWS)
 #define CHUNK_BYTES 4096 /* of a string in one row */
 /* Rows that are not flushed must be copied for the view. Where they are more than these and half
  * of all, the read is one of memory, and hardly takes longer than the copy. */
@@ -40,8 +40,11 @@ static struct view *view_of_keys(struct exec *x, size_t dirty_max)
 bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
 {
     const uint64_t work = rows + bytes / ROW_BYTES;
-    if (x->long_rows == 0 || work < x->long_rows || x->in_script ||
-        (x->command->flags & CMD_BLOCKING))
+    if (x->long_rows == 0 || work < x->long_rows)
+        return false;
+    if (x->is_rehearsal)
+        return true;
+    if (x->in_script || (x->command->flags & CMD_BLOCKING))
         return false;
     const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
     struct view *view = view_of_keys(x, DIRTY_ROWS + (is_in_memory ? rows : work) / 2);
@@ -72,7 +75,8 @@ bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
 
 bool long_read_takes_lookups(struct exec *x, uint64_t rows, uint64_t bytes)
 {
-    return !cache_has_all(keyspace_cache(x->keyspace)) && long_read_takes(x, rows, bytes);
+    return (x->is_rehearsal || !cache_has_all(keyspace_cache(x->keyspace))) &&
+           long_read_takes(x, rows, bytes);
 }
 
 bool long_read_takes_part(struct exec *x, const struct object *o, uint64_t count)

@@ -12,7 +12,8 @@
 
 #include "command/command.h"
 
-#define LONG_READ_ROWS 16384 /* some 4 ms from the store */
+#define LONG_READ_ROWS 16384              /* some 4 ms from the store */
+#define LONG_READ_BYTES ((size_t)4 << 20) /* take as long */
 
 struct long_read;
 struct object;

@@ -19,7 +19,8 @@ libcommand_a_SOURCES += %D%/string_if.c %D%/counter_bounded.c
 libcommand_a_SOURCES += %D%/array.h %D%/array.c %D%/array_rows.c %D%/array_range.c \
 	%D%/array_ring.c %D%/array_search.c %D%/regex.h %D%/regex.c %D%/rdb_array.c
 libcommand_a_SOURCES += %D%/geohash.h %D%/geohash.c
-libcommand_a_SOURCES += %D%/stream.h %D%/stream_rows.c %D%/stream_trim.c %D%/long_read.h %D%/long_read.c %D%/stream_group.h \
+libcommand_a_SOURCES += %D%/stream.h %D%/stream_rows.c %D%/stream_trim.c %D%/long_read.h %D%/long_read.c \
+	%D%/rehearsal.h %D%/rehearsal.c %D%/stream_group.h \
 	%D%/stream_group_rows.c %D%/stream_group.c %D%/stream_info.c %D%/stream_pending.c \
 	%D%/stream_refs.h %D%/stream_refs.c \
 	%D%/stream_read.h %D%/stream_read.c %D%/stream_producers.h %D%/stream_producers.c \

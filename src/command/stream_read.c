@@ -513,7 +513,7 @@ static void xread(struct exec *x)
 
 const struct command stream_read_commands[] = {
     {.name = "xread", .run = xread, .arity = -4, .flags = CMD_READ | CMD_BLOCKING |
-         CMD_MOVABLE_KEYS,
+         CMD_MOVABLE_KEYS, .walks = true,
      .keys = {KEY_WORD("STREAMS", 1, -1, 2, KEY_RO | KEY_ACCESS)},
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(N)",
      .summary = "New entries of streams; may wait for them."},

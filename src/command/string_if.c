@@ -120,6 +120,7 @@ const struct command string_if_commands[] = {
      .acl = ACL_STRING, .group = "string", .since = "9.0.0", .complexity = "O(1)",
      .summary = "Deletes a string if it has this value."},
     {.name = "digest", .run = digest, .arity = 2, .level = LEVEL, .flags = CMD_READ | CMD_FAST,
+     .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_STRING, .group = "string", .since = "8.4.0", .complexity = "O(N)",
      .summary = "The XXH3 digest of a string, to compare it by."},

@@ -353,6 +353,7 @@ static void zintercard(struct exec *x)
 
 const struct command zset_combine_commands[] = {
     {.name = "zdiff", .run = zdiff, .arity = -3, .flags = CMD_READ | CMD_MOVABLE_KEYS,
+     .walks = true,
      .keys = {KEY_COUNTED(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "6.2.0",
          .complexity = "O(L + (N-K)log(N))",
@@ -365,10 +366,12 @@ const struct command zset_combine_commands[] = {
      .makes_much = 1,
      .summary = "Stores the difference of sorted sets."},
     {.name = "zinter", .run = zinter, .arity = -3, .flags = CMD_READ | CMD_MOVABLE_KEYS,
+     .walks = true,
      .keys = {KEY_COUNTED(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "6.2.0", .complexity = "O(N*K)",
      .summary = "The members that all sorted sets have."},
     {.name = "zintercard", .run = zintercard, .arity = -3, .flags = CMD_READ | CMD_MOVABLE_KEYS,
+     .walks = true,
      .keys = {KEY_COUNTED(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "7.0.0", .complexity = "O(N*K)",
      .summary = "How many members all sorted sets have in common."},
@@ -379,6 +382,7 @@ const struct command zset_combine_commands[] = {
      .makes_much = 1,
      .summary = "Stores the intersection of sorted sets."},
     {.name = "zunion", .run = zunion, .arity = -3, .flags = CMD_READ | CMD_MOVABLE_KEYS,
+     .walks = true,
      .keys = {KEY_COUNTED(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "6.2.0", .complexity = "O(N)",
      .summary = "The members that any of the sorted sets has."},

@@ -71,6 +71,11 @@ bool cache_seems_to_lack(const struct cache *c, uint32_t asked);
 bool cache_has_all(const struct cache *c);
 /* The row as it is in memory, the store not looked at; false: it is not there. */
 bool cache_peek(const struct cache *c, struct bytes key, struct bytes *value);
+/* A walk within these bounds would ask the store: it may have rows there, which are not kept
+ * together (cache_cursor_expect_few). */
+bool cache_walk_reads_store(const struct cache *c, struct bytes lower, struct bytes upper);
+/* Walks have come over many deleted rows in [lower, upper). */
+bool cache_has_gaps(const struct cache *c, struct bytes lower, struct bytes upper);
 /* Rises whenever the store may have changed under who reads it. */
 uint64_t cache_store_version(const struct cache *c);
 /* The store has, or had at this version, this value in the row of key, NULL: no such row. Kept if

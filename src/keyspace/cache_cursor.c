@@ -33,12 +33,20 @@ static void replace_bytes(struct buf *b, struct bytes bytes)
 }
 
 /* Items newer than all of the store's (cache_set_fresh_version): no iterator is needed. */
-static bool store_has_none(const struct cache_cursor *cursor)
+static bool store_has_none(const struct cache *c, struct bytes lower, struct bytes upper)
 {
-    const struct bytes lower = buf_bytes(&cursor->lower), upper = buf_bytes(&cursor->upper);
     return lower.size >= 9 && upper.size > 0 && bytes_data(lower)[0] == 'I' &&
-           bytes_data(upper)[0] == 'I' &&
-           get_be64(bytes_data(lower) + 1) >= cursor->cache->fresh_version;
+           bytes_data(upper)[0] == 'I' && get_be64(bytes_data(lower) + 1) >= c->fresh_version;
+}
+
+bool cache_walk_reads_store(const struct cache *c, struct bytes lower, struct bytes upper)
+{
+    return !store_has_none(c, lower, upper) && !cache_image_is_kept(c, lower, upper);
+}
+
+bool cache_has_gaps(const struct cache *c, struct bytes lower, struct bytes upper)
+{
+    return gaps_overlap(&c->gaps, lower, upper);
 }
 
 /* The place before this one stays readable. */
@@ -363,7 +371,7 @@ static void below_open(struct cache_cursor *cursor)
 static void below_start(struct cache_cursor *cursor)
 {
     cursor->below_is_set = true;
-    if (store_has_none(cursor)) {
+    if (store_has_none(cursor->cache, buf_bytes(&cursor->lower), buf_bytes(&cursor->upper))) {
         cursor->below_is_valid = false;
         return;
     }

@@ -112,6 +112,14 @@ bool cache_image_get(struct cache *c, struct kv_range bounds, struct cache_image
     return true;
 }
 
+bool cache_image_is_kept(const struct cache *c, struct bytes lower, struct bytes upper)
+{
+    uint8_t memory[1 + IMAGE_BOUNDS_MAX];
+    const struct bytes key = image_key_of((struct kv_range){lower, upper}, memory);
+    const struct row *row = row_find(c, key, table_hash(key));
+    return row != NULL && row_epoch(row) > c->ingest_epoch && !row->is_absent;
+}
+
 /* Where the i-th key or value ends, counted together; 0: none has begun. */
 static uint32_t end_of(const struct cache_image *image, uint32_t i)
 {

@@ -182,6 +182,7 @@ void savepoint_note_range(struct cache *c, uint64_t epoch);
 /* What the store has within bounds, neither of them empty. False: more rows than an image takes.
  * Borrowed until the next cache_turn() or cache_clean(). */
 bool cache_image_get(struct cache *c, struct kv_range bounds, struct cache_image *image);
+bool cache_image_is_kept(const struct cache *c, struct bytes lower, struct bytes upper);
 struct bytes cache_image_key(const struct cache_image *image, uint32_t i);
 struct bytes cache_image_value(const struct cache_image *image, uint32_t i);
 /* The first row at or behind key; count: there is none. */

@@ -49,8 +49,9 @@ static void read_some(struct cache *c, size_t count)
 
 void cache_warm_begin(struct cache *c)
 {
-    struct kv_stats stats;
-    kv_stats(c->kv, &stats, NULL);
+    struct kv_stats stats = {0};
+    if (c->size_bytes > 0) /* a view's has none, and is made often */
+        kv_stats(c->kv, &stats, NULL);
     c->warmth = stats.disk_bytes < WARM_BYTES_MAX(c) ? WARM_NOT_YET : WARM_NEVER;
     buf_reset(&c->warm_from);
     c->has_evicted = false;

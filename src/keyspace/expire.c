@@ -155,7 +155,7 @@ uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
         buf_append_u8(&k->key, 'K');
         buf_append_bytes(&k->key, bytes_from(key, EXPIRY_KEY_DB));
         if (cache_lacks(k->cache, buf_bytes(&k->key))) {
-            missing->tell(missing->context, buf_bytes(&k->key), WALK_NONE);
+            missing->tell(missing->context, buf_bytes(&k->key));
             told++;
         }
     }

@@ -55,6 +55,13 @@ static size_t count_up_to(const struct gaps *g, struct gap_edge edge)
     return low;
 }
 
+bool gaps_overlap(const struct gaps *g, struct bytes from, struct bytes to)
+{
+    const size_t before = count_up_to(g, (struct gap_edge){from, false});
+    return (before > 0 && bytes_compare(gap_to(g->all[before - 1]), from) > 0) ||
+           (before < g->count && bytes_compare(gap_from(g->all[before]), to) < 0);
+}
+
 void gaps_clear(struct gaps *g)
 {
     for (size_t i = 0; i < g->count; i++)

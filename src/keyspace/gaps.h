@@ -56,6 +56,8 @@ void gaps_clear(struct gaps *g);
 void gaps_note(struct gaps *g, struct gap_edge from, struct gap_edge to);
 /* There is a row of this key now. */
 void gaps_cut(struct gaps *g, struct bytes key);
+/* A gap lies in [from, to), or a part of one. */
+bool gaps_overlap(const struct gaps *g, struct bytes from, struct bytes to);
 /* The gap in which edge lies and that goes on behind (before) it; NULL: none. Edges of one watch
  * rise (fall). Borrowed until the next change. */
 const struct gap *gaps_behind(const struct gaps *g, struct gap_watch *w, struct gap_edge edge);

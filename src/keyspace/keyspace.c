@@ -157,6 +157,11 @@ struct cache *keyspace_cache(struct keyspace *k)
     return k->cache;
 }
 
+const uint8_t *keyspace_hash_key(const struct keyspace *k)
+{
+    return k->hash_key;
+}
+
 void keyspace_write_short_rows(struct keyspace *k, bool does)
 {
     k->writes_short_rows = does;

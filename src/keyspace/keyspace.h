@@ -46,6 +46,7 @@ void keyspace_close(struct keyspace *k);
 /* Reads the system rows again: the rows below were replaced by a snapshot's. */
 void keyspace_reload(struct keyspace *k);
 struct cache *keyspace_cache(struct keyspace *k);
+const uint8_t *keyspace_hash_key(const struct keyspace *k);
 /* From now on rows of keys leave out what follows from them; all nodes at the same entry. */
 void keyspace_write_short_rows(struct keyspace *k, bool does);
 /* Whether object_span.h is in force. */
@@ -168,25 +169,25 @@ uint32_t keyspace_ask(struct keyspace *k, uint32_t db, struct bytes name);
 bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double *score,
                           uint32_t *asked);
 
-/* What a command reads of an object beside the elements that it names. */
-enum walk { WALK_NONE, WALK_SOME, WALK_ALL };
-
 /* Told the rows that the store may have and memory does not, before they are needed. Borrowed. */
 struct missing_rows {
-    void (*tell)(void *context, struct bytes row_key, enum walk walk);
+    void (*tell)(void *context, struct bytes row_key);
     void *context;
 };
 struct element_names {
     const struct bytes *first; /* and every step-th behind it */
     uint32_t count, step;
-    enum walk walk;
 };
 /* The row of a key, by its internal database number; if that is there, those of elements. */
 void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes name,
                            struct element_names elements, const struct missing_rows *missing);
-/* By any thread. Reads what such a walk of the object in this row will, as far as that is known,
- * so that the store finds it in memory then. An error is left to the walk. */
-void keyspace_read_ahead(struct kv *kv, struct bytes row_key, struct bytes row, enum walk walk);
+/* A key that was asked for, once it has come, most likely has rows of its own. */
+bool keyspace_seems_in_rows(struct keyspace *k, uint32_t asked);
+/* A walk over the elements or chunks of a key, whose row this reads, or over the keys of db, may
+ * come to rows that only the disk has. Not said where walks have passed many deleted rows: who
+ * walks there without knowing of them (gaps.h) would pass them all again. */
+bool keyspace_walk_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name);
+bool keyspace_walk_of_keys_may_be_cold(struct keyspace *k, uint32_t db);
 
 /* --- walks ------------------------------------------------------------------------------------ */
 

@@ -7,14 +7,10 @@
 
 #include "keyspace/object_rows.h"
 
-#include "kv/kv.h"
-
 /* An object up to here is walked in rows that are kept together (cache_cursor_expect_few). */
 #define SMALL_COUNT 512
 #define SMALL_BYTES ((uint64_t)32 << 10)
-/* All of a larger one is a long read (command/long_read.h), which has a thread of its own. */
-#define AHEAD_COUNT 16384
-#define AHEAD_BYTES ((uint64_t)4 << 20)
+#define CHUNKS_LOOKED_AT 8 /* of a string, to tell whether it is in memory */
 
 /* The row's key, in memory of the keyspace that holds until the next call. */
 static struct bytes key_in(struct keyspace *k, uint64_t version, uint8_t space, struct bytes subkey)
@@ -46,13 +42,24 @@ static void ask_for_score(struct keyspace *k, uint64_t version, double score, st
     cache_ask(k->cache, key_in(k, version, SPACE_SCORE, buf_bytes(&k->scratch)));
 }
 
+static bool guess_meta(struct keyspace *k, uint32_t asked, struct meta *meta)
+{
+    struct bytes key, row;
+    return cache_guess(k->cache, asked, &key, &row) && key.size >= META_KEY_NAME &&
+           meta_parse(key, row, meta);
+}
+
+bool keyspace_seems_in_rows(struct keyspace *k, uint32_t asked)
+{
+    struct meta meta;
+    return guess_meta(k, asked, &meta) && meta.version != 0;
+}
+
 bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double *score,
                           uint32_t *asked)
 {
-    struct bytes key, row;
     struct meta meta;
-    if (!cache_guess(k->cache, *asked, &key, &row) || key.size < META_KEY_NAME ||
-        !meta_parse(key, row, &meta) || meta.version == 0)
+    if (!guess_meta(k, *asked, &meta) || meta.version == 0)
         return false;
     const uint8_t space = meta.type == TYPE_HASH ? SPACE_FIELD : SPACE_MEMBER;
     if (meta.type == TYPE_ZSET && score != NULL)
@@ -67,7 +74,7 @@ void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes nam
     struct bytes key = keyspace_row_key_in(k, number, name), row;
     struct meta meta;
     if (cache_lacks(k->cache, key)) {
-        missing->tell(missing->context, key, elements.walk);
+        missing->tell(missing->context, key);
         return;
     }
     if (elements.count == 0 || !cache_peek(k->cache, key, &row) || !meta_parse(key, row, &meta) ||
@@ -77,37 +84,44 @@ void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes nam
     for (size_t i = 0; i < elements.count; i++) {
         key = key_in(k, meta.version, space, elements.first[i * elements.step]);
         if (cache_lacks(k->cache, key))
-            missing->tell(missing->context, key, WALK_NONE);
+            missing->tell(missing->context, key);
     }
 }
 
-/* Where a walk finds the elements; 0: the type has none. */
-static uint8_t walked_space(uint8_t type)
+static bool lacks_chunks(struct keyspace *k, const struct meta *string)
 {
-    if (type == TYPE_STRING)
-        return SPACE_CHUNK;
-    return type == TYPE_STREAM ? SPACE_ENTRY : space_of_type((enum type)type);
+    const uint64_t chunks = (string->count + CHUNK_SIZE - 1) / CHUNK_SIZE;
+    for (uint64_t chunk = 0; chunk < chunks; chunk += chunks / CHUNKS_LOOKED_AT + 1) {
+        uint8_t number[4];
+        put_be32(number, (uint32_t)chunk);
+        if (cache_lacks(k->cache, key_in(k, string->version, SPACE_CHUNK, bytes_of(number, 4))))
+            return true;
+    }
+    return false;
 }
 
-void keyspace_read_ahead(struct kv *kv, struct bytes row_key, struct bytes row, enum walk walk)
+bool keyspace_walk_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name)
 {
+    struct bytes key = keyspace_row_key(k, db, name), row;
     struct meta meta;
-    if (walk == WALK_NONE || !meta_parse(row_key, row, &meta) || meta.version == 0 ||
-        walked_space(meta.type) == 0)
-        return;
-    const uint64_t count_max = walk == WALK_ALL ? AHEAD_COUNT : SMALL_COUNT;
-    if ((meta.type != TYPE_STRING && meta.count > count_max) ||
-        meta.size_bytes > (walk == WALK_ALL ? AHEAD_BYTES : SMALL_BYTES))
-        return;
-    uint8_t lower[ITEM_KEY_SUBKEY], upper[ITEM_KEY_SUBKEY];
-    item_key(lower, meta.version, walked_space(meta.type));
-    item_key(upper, meta.version, (uint8_t)(walked_space(meta.type) + 1));
-    struct kv_iterator *rows = kv_iterate(
-        kv, (struct kv_range){bytes_of(lower, sizeof(lower)), bytes_of(upper, sizeof(upper))});
-    bool is_row = kv_iterator_first(rows);
-    for (uint64_t i = 0; is_row && i < count_max; i++) /* a flush may have brought more since */
-        is_row = kv_iterator_next(rows);
-    kv_iterator_free(rows);
+    if (!cache_get(k->cache, key, &row) || !meta_parse(key, row, &meta) || meta.version == 0)
+        return false;
+    if (meta.type == TYPE_STRING)
+        return lacks_chunks(k, &meta);
+    const bool is_stream = meta.type == TYPE_STREAM; /* its groups' gaps are in no read's way */
+    const uint8_t space = is_stream ? SPACE_ENTRY : space_of_type((enum type)meta.type);
+    uint8_t bounds[2][ITEM_KEY_SUBKEY];
+    const struct bytes lower = bytes_of(bounds[0], ITEM_KEY_SUBKEY);
+    const struct bytes upper = bytes_of(bounds[1], ITEM_KEY_SUBKEY);
+    item_key(bounds[0], meta.version, space);
+    item_key(bounds[1], meta.version, (uint8_t)(space + 1));
+    if (!cache_walk_reads_store(k->cache, lower, upper))
+        return false;
+    if (!is_stream) {
+        item_key(bounds[0], meta.version, 0);
+        item_key(bounds[1], meta.version, UINT8_MAX);
+    }
+    return !cache_has_gaps(k->cache, lower, upper);
 }
 
 void rows_ask(struct object *o, uint8_t space, struct bytes subkey)

@@ -10,6 +10,8 @@
 #define FENCE_BLOCK_MAX 512 /* rows of a sorted set that one fence counts, before it is split */
 #define FENCE_FANOUT 64     /* entries of a node of fences */
 
+#define CHUNK_SIZE ((size_t)4096) /* of a string, in one row */
+
 #define ROW_OVERHEAD_LOGICAL 16 /* bytes of an element beside its subkey and value */
 
 #define ITEM_HASH_SIZE 8 /* before the subkey of fields and members, in an item row's key */

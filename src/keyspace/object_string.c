@@ -7,7 +7,6 @@
 
 #include "keyspace/object_rows.h"
 
-#define CHUNK_SIZE ((size_t)4096)
 #define PART_MAX CHUNK_SIZE           /* in the row after a part was written */
 #define WHOLE_MAX ((size_t)64 * 1024) /* in the row after it was set */
 #define EMBSTR_MAX 44                 /* Redis: OBJ_ENCODING_EMBSTR_SIZE_LIMIT */

@@ -93,10 +93,32 @@ struct keyspace *view_enter(struct view *v)
     return v->keyspace;
 }
 
+struct keyspace *view_stored(struct kv *snapshot, const uint8_t hash_key[SIPHASH_KEY_SIZE])
+{
+    struct keyspace *k = xcalloc(1, sizeof(*k));
+    struct bytes row;
+    k->cache = cache_new(snapshot, 0);
+    if (!cache_get(k->cache, BYTES(APPLIED_ROW), &row)) {
+        view_stored_close(k);
+        return NULL;
+    }
+    const bool is_decoded = keyspace_decode_applied(row, &k->applied, &k->now_counters);
+    CHECK(is_decoded);
+    memcpy(k->hash_key, hash_key, sizeof(k->hash_key));
+    k->now = k->applied.clock_ms;
+    keyspace_read_begin(k, k->now);
+    return k;
+}
+
+void view_stored_close(struct keyspace *k)
+{
+    struct cache *cache = k->cache;
+    keyspace_close(k);
+    cache_free(cache);
+}
+
 void view_leave(struct view *v)
 {
-    struct cache *cache = v->keyspace->cache;
-    keyspace_close(v->keyspace);
-    cache_free(cache);
+    view_stored_close(v->keyspace);
     v->keyspace = NULL;
 }

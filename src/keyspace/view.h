@@ -22,4 +22,9 @@ void view_close(struct view *v);
 struct keyspace *view_enter(struct view *v);
 void view_leave(struct view *v);
 
+/* By any thread: all that a snapshot of the state store has, the state of a flush, to be read at
+ * the time of that. NULL: there was no flush yet. */
+struct keyspace *view_stored(struct kv *snapshot, const uint8_t hash_key[SIPHASH_KEY_SIZE]);
+void view_stored_close(struct keyspace *k);
+
 #endif

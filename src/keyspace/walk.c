@@ -99,6 +99,15 @@ static void draw_from(struct keyspace *k, uint32_t db, uint64_t from, struct dra
     key_cursor_close(&cursor);
 }
 
+bool keyspace_walk_of_keys_may_be_cold(struct keyspace *k, uint32_t db)
+{
+    uint8_t lower[5] = {'K'}, upper[6] = {'K', [5] = UINT8_MAX}; /* a position has 52 bits */
+    put_be32(lower + 1, keyspace_database_number(k, db));
+    put_be32(upper + 1, keyspace_database_number(k, db));
+    return keyspace_size(k, db) > 0 && !cache_has_gaps(k->cache, bytes_of(lower, sizeof(lower)),
+                                                       bytes_of(upper, sizeof(upper)));
+}
+
 bool keyspace_random_key(struct keyspace *k, uint32_t db, struct prng *chance, struct buf *name)
 {
     const uint64_t size = keyspace_size(k, db);

@@ -65,7 +65,12 @@ enum status kv_ingest(struct kv *kv, const struct kv_ingest *ingest, struct erro
 
 struct kv *kv_snapshot(struct kv *kv)
 {
-    return kv->ops->snapshot(kv);
+    return kv->ops->snapshot(kv, false);
+}
+
+struct kv *kv_snapshot_briefly(struct kv *kv)
+{
+    return kv->ops->snapshot(kv, true);
 }
 
 bool kv_compact_step(struct kv *kv)

@@ -50,6 +50,9 @@ void kv_close(struct kv *kv);
 /* The rows as they are now, for kv_get(), iterators and kv_stats(). Close it before kv. It loses
  * what kv_give_back() drops meanwhile. */
 struct kv *kv_snapshot(struct kv *kv);
+/* The same for a moment, by any thread, one at a time: kv_give_back() waits until that thread has
+ * closed it. What it reads stays in the cache of blocks. */
+struct kv *kv_snapshot_briefly(struct kv *kv);
 
 /* The value replaces what is in *value. NOT_FOUND (and *value empty) when there is no such row. */
 enum status kv_get(struct kv *kv, struct bytes key, struct buf *value, struct error *e) MUST_CHECK;

@@ -171,8 +171,9 @@ static void mem_close(struct kv *kv)
     free(k);
 }
 
-static struct kv *mem_snapshot(struct kv *kv)
+static struct kv *mem_snapshot(struct kv *kv, bool is_brief)
 {
+    (void)is_brief;
     const struct kv_mem *k = kv_mem_of(kv);
     struct kv_mem *copy = xmalloc(sizeof(*copy));
     *copy = (struct kv_mem){.base = k->base, .disk = k->disk, .epoch = k->epoch,

@@ -100,6 +100,7 @@ static void rocks_free(struct kv_rocks *k)
     trash_free(k->trash);
     wal_fill_clear(&k->fill);
     rocks_starts_clear(&k->starts);
+    pthread_rwlock_destroy(&k->brief_snapshots);
     if (k->family != NULL)
         rocksdb_column_family_handle_destroy(k->family);
     if (k->db != NULL)
@@ -231,6 +232,7 @@ enum status kv_rocks_open(struct disk *d, const struct kv_options *options, stru
     k->disk = d;
     wal_fill_init(&k->fill, rocks_write_buffer(options));
     rocks_starts_init(&k->starts);
+    rocks_snapshots_init(k);
     k->wal = options->wal;
     k->write_buffer_bytes = rocks_write_buffer(options);
     k->read_only = options->read_only;
@@ -649,6 +651,7 @@ static enum status rocks_give_back(struct kv *kv, const struct kv_range *ranges,
 {
     struct kv_rocks *k = rocks_of(kv);
     CHECK(k->trash != NULL);
+    rocks_snapshots_wait(k);
     if (pace == KV_GENTLY)
         put_files_in_trash(k, ranges, count);
     enum status status = STATUS_OK;

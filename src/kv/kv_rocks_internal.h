@@ -4,6 +4,7 @@
 #ifndef KV_KV_ROCKS_INTERNAL_H
 #define KV_KV_ROCKS_INTERNAL_H
 
+#include <pthread.h>
 #include <rocksdb/c.h>
 #include <stdatomic.h>
 
@@ -29,6 +30,7 @@ struct kv_rocks {
     struct wal_fill fill; /* with WAL only */
     struct trash *trash;  /* of a state that can be written */
     struct rocks_starts starts;
+    pthread_rwlock_t brief_snapshots; /* each holds it for reading */
     atomic_uint iterators;
     atomic_uint successes;                  /* batches and ingests */
     atomic_uint errors, successes_at_error; /* in the background, as they were told last */
@@ -50,7 +52,10 @@ enum status rocks_read_failed(struct kv_rocks *k, char *text, struct error *e);
 
 enum status rocks_get_with(struct kv_rocks *k, const rocksdb_readoptions_t *options,
                            struct bytes key, struct buf *value, struct error *e);
-struct kv *rocks_snapshot(struct kv *kv);
+void rocks_snapshots_init(struct kv_rocks *k);
+struct kv *rocks_snapshot(struct kv *kv, bool is_brief);
+/* Until the brief ones that are open now are closed. */
+void rocks_snapshots_wait(struct kv_rocks *k);
 
 /* The iterators' part of struct kv_ops. snapshot NULL: now. */
 struct kv_iterator *rocks_iterate_at(struct kv_rocks *k, const rocksdb_snapshot_t *snapshot,

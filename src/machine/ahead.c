@@ -25,6 +25,7 @@ struct asked {
     } elements[AHEAD_KEYS];
     uint8_t requests[AHEAD_KEYS]; /* whose, from 0 */
     uint32_t count;
+    uint32_t walking; /* a bit for each request */
     uint32_t missing; /* a bit for each request: rows of it may be missing from memory */
 };
 _Static_assert(AHEAD_REQUESTS <= 32, "a bit for each");
@@ -76,6 +77,9 @@ static bool ask_for_keys(struct machine *m, const struct request *r, uint32_t nu
     const struct element_names names = ahead_elements(command, r);
     const struct element element = element_of(command, names);
     const uint32_t before = asked->count;
+    asked->walking |= (uint32_t)ahead_walks(command) << number;
+    if (command->walks && keys.count == 0)
+        return false;
     for (size_t i = 0; i < keys.count && asked->count < AHEAD_KEYS; i++) {
         const struct bytes name = r->args[keys.keys[i].position];
         if (name.size > AHEAD_NAME_MAX)
@@ -95,6 +99,17 @@ static void ask_for_rows(struct machine *m, struct asked *asked)
     for (uint32_t i = 0; i < asked->count && !cache_has_all(cache); i++)
         if (cache_seems_to_lack(cache, asked->rows[i]))
             asked->missing |= (uint32_t)1 << asked->requests[i];
+}
+
+static void note_walks(struct machine *m, struct asked *asked)
+{
+    if (asked->walking == 0 || cache_has_all(keyspace_cache(m->keyspace)))
+        return;
+    for (uint32_t i = 0; i < asked->count; i++) {
+        const uint32_t bit = (uint32_t)1 << asked->requests[i];
+        if ((asked->walking & bit) && keyspace_seems_in_rows(m->keyspace, asked->rows[i]))
+            asked->missing |= bit;
+    }
 }
 
 /* They take the places of the keys. */
@@ -117,7 +132,7 @@ uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *
 {
     struct reader reader;
     struct asked asked;
-    asked.count = asked.missing = 0;
+    asked.count = asked.walking = asked.missing = 0;
     uint32_t seen = 0;
     reader_init(&reader, requests);
     do {
@@ -131,6 +146,7 @@ uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *
         seen++;
     } while (seen < AHEAD_REQUESTS && asked.count < AHEAD_ENOUGH && reader_left(&reader) > 0);
     ask_for_rows(m, &asked);
+    note_walks(m, &asked);
     ask_for_elements(m, &asked);
     ask_for_rows(m, &asked);
     arena_reset(&m->arena);

@@ -279,6 +279,10 @@ static void read_request(struct machine *m, const struct read_run *run, struct e
 {
     exec_begin(m, x, run->request);
     x->chance = &m->local_chance;
+    if (run->rehearsal != 0) {
+        prng_seed(&m->rehearsed_chance, walks_seed(m, run->rehearsal));
+        x->chance = &m->rehearsed_chance;
+    }
     x->reply = *run->reply;
     x->client = run->client;
     x->block = block;

@@ -9,6 +9,7 @@
 
 #include "command/command.h"
 #include "command/long_read.h"
+#include "command/rehearsal.h"
 #include "keyspace/evict.h"
 #include "machine/entry.h"
 
@@ -87,6 +88,7 @@ struct read_run {
     void *client;
     struct buf *names;
     uint64_t long_rows;          /* exec.long_rows */
+    uint32_t rehearsal;          /* its cold_walks.number; 0: it had none */
     struct long_read *long_read; /* out, READ_IS_LONG */
     struct waiter *reader; /* out, READ_WAITS */
     uint64_t timeout_ms;           /* out, READ_WAITS: 0 = for ever */
@@ -101,9 +103,23 @@ uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *
 /* Those rows, as far as one can see before the request runs (missing.c). */
 void machine_tell_missing(struct machine *m, const struct request *r,
                           const struct missing_rows *missing);
-/* is_next: all entries before it are applied. false: some can only be told then. */
-bool machine_tell_entry_missing(struct machine *m, struct bytes payload, bool is_next,
-                                const struct missing_rows *missing);
+struct entry_missing {
+    bool is_whole; /* false: some can only be told when it is next */
+    bool may_walk; /* machine_tell_entry_walks() may have something to tell */
+};
+/* is_next: all entries before it are applied. */
+struct entry_missing machine_tell_entry_missing(struct machine *m, struct bytes payload,
+                                                bool is_next, const struct missing_rows *missing);
+
+/* Once those rows are there: the commands that may come to others which memory lacks (walks.c). */
+struct cold_walks {
+    bool (*take)(void *context, struct rehearsal *r); /* false: no more */
+    void *context;
+    uint32_t number; /* a read with the same one draws the same elements */
+};
+void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks);
+void machine_tell_entry_walks(struct machine *m, struct bytes payload,
+                              const struct cold_walks *walks);
 
 void machine_reader_record(struct waiter *reader, void *record);
 void machine_reader_drop(struct machine *m, struct waiter *reader);

@@ -18,6 +18,7 @@ struct machine {
     struct acl *acl;
     uint32_t level;           /* feature level, of the newest CONFIG entry */
     struct prng local_chance; /* of plain reads */
+    struct prng rehearsed_chance; /* of one that draws as its rehearsal did */
     struct arena arena;       /* dies with each request */
     struct waiters waiters;
     struct exec_host exec_host; /* options.host's, but changes reach the waiters first */
@@ -105,15 +106,23 @@ bool bounded_begin(struct machine *m, struct exec *x, const struct request *r,
 void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun);
 void reply_over_room(struct exec *x);
 
-/* --- ahead.c, missing.c ----------------------------------------------------------------------- */
+/* --- ahead.c, missing.c, walks.c -------------------------------------------------------------- */
 
 struct key_list;
 /* The command of r, and its keys, in the arena; NULL: it has none, as far as one can see. */
 const struct command *ahead_keys(struct machine *m, const struct request *r, struct key_list *keys);
 struct element_names ahead_elements(const struct command *command, const struct request *r);
-/* machine_tell_missing() of a REQ_COMMAND; the arena stays as it is. */
-void missing_of_command(struct machine *m, const struct request *r,
+static inline bool ahead_walks(const struct command *command)
+{
+    return command->walks || command->reads_like != NULL;
+}
+/* machine_tell_missing() of a REQ_COMMAND; the arena stays as it is. Returns ahead_walks(). */
+bool missing_of_command(struct machine *m, const struct request *r,
                         const struct missing_rows *missing);
+/* Nothing is fetched for it. */
+bool missing_is_passed_over(const struct command *command, const struct request *r);
+/* By which a read draws that was rehearsed under this number, and its rehearsal. */
+uint64_t walks_seed(const struct machine *m, uint32_t rehearsal);
 
 /* --- follow.c --------------------------------------------------------------------------------- */
 

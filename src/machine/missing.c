@@ -1,7 +1,7 @@
 /* missing.c -- the rows that requests are going to need and memory does not have, for the node to
  * fetch (node/fetch.c). All of it is a hint: a row that is not told is read by who needs it, and
  * nonsense is left to machine_apply(). Only rows whose keys are known beforehand are told, not
- * those that a walk or a script comes to; a key that is going to be walked is marked so. */
+ * those that a walk (walks.c) or a script comes to. */
 
 #include "machine/machine_internal.h"
 
@@ -12,51 +12,47 @@
 
 static const struct element_names no_elements;
 
-/* Who may have to wait for what others write begins to at once: his read goes without. */
-static bool is_waiting_read(const struct command *command)
+/* XREAD waits for what comes behind the last entry at its turn, so that turn is not put off. */
+bool missing_is_passed_over(const struct command *command, const struct request *r)
 {
-    return (command->flags & CMD_READ) && (command->flags & CMD_BLOCKING);
+    if (!(command->flags & CMD_READ) || !(command->flags & CMD_BLOCKING))
+        return false;
+    for (uint32_t i = 1; i < r->arg_count; i++)
+        if (bytes_equal(r->args[i], BYTES("$")) || bytes_equal(r->args[i], BYTES("+")))
+            return true;
+    return false;
 }
 
-/* Writes that take some are left out: mostly from an end, and a queue is mostly deleted rows. */
-static enum walk walk_of(const struct command *command)
-{
-    if (command->elements.are_all)
-        return WALK_ALL;
-    const uint32_t types = ACL_HASH | ACL_SET | ACL_SORTEDSET | ACL_LIST | ACL_STREAM | ACL_GEO;
-    const bool is_slow_read = (command->flags & (CMD_READ | CMD_FAST)) == CMD_READ;
-    const bool walks = is_slow_read && (command->acl & types) && command->elements.first == 0;
-    return walks ? WALK_SOME : WALK_NONE;
-}
-
-void missing_of_command(struct machine *m, const struct request *r,
+bool missing_of_command(struct machine *m, const struct request *r,
                         const struct missing_rows *missing)
 {
     struct key_list keys;
     const struct command *command = ahead_keys(m, r, &keys);
-    if (command == NULL || is_waiting_read(command))
-        return;
+    if (command == NULL || missing_is_passed_over(command, r))
+        return false;
     const uint32_t number = keyspace_database_number(m->keyspace, r->db);
-    struct element_names elements = ahead_elements(command, r);
-    elements.walk = walk_of(command);
+    const struct element_names elements = ahead_elements(command, r);
     for (size_t i = 0; i < keys.count; i++)
         keyspace_tell_missing(m->keyspace, number, r->args[keys.keys[i].position], elements,
                               missing);
+    return ahead_walks(command);
 }
 
-static void of_transaction(struct machine *m, const struct request *r,
+static bool of_transaction(struct machine *m, const struct request *r,
                            const struct missing_rows *missing)
 {
     struct watch *watches;
     struct request command;
     uint32_t count;
+    bool walks = false;
     if (r->arg_count == 0 || !exec_decode_watches(r->args[0], &m->arena, &watches, &count))
-        return;
+        return false;
     for (uint32_t i = 0; i < count; i++)
         keyspace_tell_missing(m->keyspace, watches[i].number, watches[i].key, no_elements, missing);
     for (uint32_t i = 1; i < r->arg_count; i++)
         if (exec_decode_command(r->args[i], &m->arena, &command))
-            missing_of_command(m, &command, missing);
+            walks |= missing_of_command(m, &command, missing);
+    return walks;
 }
 
 static void of_due_names(struct machine *m, struct bytes all, const struct missing_rows *missing)
@@ -83,19 +79,20 @@ static void of_victims(struct machine *m, struct bytes all, const struct missing
     }
 }
 
-static void of_request(struct machine *m, const struct request *r,
+static bool of_request(struct machine *m, const struct request *r,
                        const struct missing_rows *missing)
 {
     if (r->kind == REQ_COMMAND)
-        missing_of_command(m, r, missing);
-    else if (r->kind == REQ_EXEC)
-        of_transaction(m, r, missing);
-    else if (r->kind == REQ_FOLLOW)
+        return missing_of_command(m, r, missing);
+    if (r->kind == REQ_EXEC)
+        return of_transaction(m, r, missing);
+    if (r->kind == REQ_FOLLOW)
         follow_tell_missing(m, r, missing);
     else if (r->kind == REQ_EXPIRE_DUE && r->arg_count == 2)
         of_due_names(m, r->args[1], missing);
     else if (r->kind == REQ_EVICT && r->arg_count == 1)
         of_victims(m, r->args[0], missing);
+    return false;
 }
 
 void machine_tell_missing(struct machine *m, const struct request *r,
@@ -112,15 +109,16 @@ static uint32_t due_limit(const struct request *r)
     return has_limit ? get_le32(r->args[0].data) : 0;
 }
 
-bool machine_tell_entry_missing(struct machine *m, struct bytes payload, bool is_next,
-                                const struct missing_rows *missing)
+struct entry_missing machine_tell_entry_missing(struct machine *m, struct bytes payload,
+                                                bool is_next, const struct missing_rows *missing)
 {
+    struct entry_missing told = {.is_whole = true};
     struct entry_head head;
     struct reader reader;
     struct request r;
     struct error e;
     if (entry_decode(payload, &head, &reader, &e) != STATUS_OK)
-        return true;
+        return told;
     const bool is_own = entry_is_own(m, &head);
     uint32_t asked = 0, seem_missing = 0, limit = 0;
     for (uint32_t i = 0; i < head.count; i++, seem_missing >>= 1) {
@@ -130,12 +128,13 @@ bool machine_tell_entry_missing(struct machine *m, struct bytes payload, bool is
         if (!request_decode(&reader, &m->arena, &r))
             break;
         if ((seem_missing & 1) && (is_own || !(r.flags & REQUEST_READ)))
-            of_request(m, &r, missing);
+            told.may_walk |= of_request(m, &r, missing);
         limit = MAX(limit, due_limit(&r));
     }
     arena_reset(&m->arena);
     const struct expire_look look = {head.clock_ms, .limit = limit, .missing_max = limit};
     if (limit > 0 && is_next)
         expire_tell_missing(m->keyspace, look, missing);
-    return limit == 0 || is_next;
+    told.is_whole = limit == 0 || is_next;
+    return told;
 }

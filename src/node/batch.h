@@ -21,6 +21,7 @@ struct record {
     struct reply_slot *slot;
     uint64_t since_us;
     uint64_t wait_until_us; /* waited before, and was told until when (NEVER: for ever); 0 = no */
+    uint32_t rehearsal;     /* the number of a read's; 0: it had none */
     bool is_blocked;        /* of a struct blocked, not of a batch */
 };
 

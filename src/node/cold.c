@@ -12,6 +12,8 @@
 
 #include "base/panic.h"
 
+#define WALKS_AHEAD 64 /* reads of one connection */
+
 static struct batch **chain_of(struct shard *s, const void *owner)
 {
     const uint64_t mixed = (uint64_t)(uintptr_t)owner * 0x9e3779b97f4a7c15;
@@ -52,12 +54,39 @@ void cold_end(struct shard *s, struct batch *b)
     batch_free(&s->pool, b);
 }
 
+/* Walks come last: the rows that r names tell whether it has any. */
+static void fetch_or_rehearse(struct shard *s, const struct request *r, struct record *record,
+                              struct batch *cold)
+{
+    const uint32_t before = cold->missing_rows;
+    fetch_for_read(s, r, cold);
+    if (cold->missing_rows == before)
+        rehearse_read(s, r, record, cold);
+}
+
+/* The keys of a pipeline came side by side; so do the walks behind the next read's. */
+static void rehearse_later(struct shard *s, struct batch *b)
+{
+    struct reader reader;
+    struct request r;
+    reader_init(&reader, bytes_from(buf_bytes(&b->requests), b->position));
+    for (uint32_t i = b->done; i < MIN(b->count, b->done + WALKS_AHEAD); i++) {
+        const bool is_whole = request_decode(&reader, &s->arena, &r);
+        CHECK(is_whole);
+        if (batch_record(b, i)->slot != NULL)
+            rehearse_read(s, &r, batch_record(b, i), b);
+    }
+}
+
 bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struct record *record,
                 bool lacks_rows)
 {
     if (b->is_cold) {
+        const uint32_t rehearsal = record->rehearsal;
         if (lacks_rows && ++b->tries < FETCH_PASSES)
-            fetch_for_read(s, r, b);
+            fetch_or_rehearse(s, r, record, b);
+        if (record->rehearsal != rehearsal)
+            rehearse_later(s, b);
         return b->missing_rows > 0;
     }
     struct batch *cold = find(s, record->slot->owner);
@@ -67,7 +96,7 @@ bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struc
     if (is_new)
         cold = begin(s, record->slot->owner, b == s->read_stale);
     if (lacks_rows)
-        fetch_for_read(s, r, cold);
+        fetch_or_rehearse(s, r, record, cold);
     if (is_new && cold->missing_rows == 0) { /* they were at hand */
         cold_end(s, cold);
         return false;

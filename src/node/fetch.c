@@ -46,11 +46,9 @@ struct fetch {
     struct kv *kv;
     struct buf key, value;
     uint64_t store_version, slept_us;
-    enum walk walk;
     bool is_timed;
     enum status status;
-    uint32_t *rows;       /* counts what its entry or its reads wait for; NULL: nobody waits yet */
-    struct batch *reads;  /* NULL: an entry does */
+    struct awaited awaited;
     struct fetch **early; /* its place in fetches.early; NULL: it has none */
 };
 
@@ -61,45 +59,45 @@ static uint64_t sleeps(const struct shard_options *o)
     return o->thread_sleeps == NULL ? 0 : o->thread_sleeps();
 }
 
-struct wanted {
-    struct bytes key;
-    enum walk walk;
-};
-
-static enum status get(struct kv *kv, struct wanted row, struct buf *value)
+struct sleep_watch sleep_watch_begin(const struct shard_options *o)
 {
-    struct error e;
-    const enum status status = kv_get(kv, row.key, value, &e);
-    if (status == STATUS_OK)
-        keyspace_read_ahead(kv, row.key, buf_bytes(value), row.walk);
-    return status;
+    const uint64_t before = sleeps(o);
+    return (struct sleep_watch){before, o->clock.boot_us(o->clock.context)};
 }
 
-/* slept_us: all of its time, if it slept at all. */
-static enum status timed_get(const struct shard_options *o, struct kv *kv, struct wanted row,
-                             struct buf *value, uint64_t *slept_us)
+uint64_t sleep_watch_end(const struct shard_options *o, struct sleep_watch watch)
 {
-    const uint64_t before = sleeps(o), began_us = o->clock.boot_us(o->clock.context);
-    const enum status status = get(kv, row, value);
-    const uint64_t took_us = o->clock.boot_us(o->clock.context) - began_us;
-    *slept_us = took_us > FAST_US && sleeps(o) != before ? took_us : 0;
-    return status;
+    const uint64_t took_us = o->clock.boot_us(o->clock.context) - watch.began_us;
+    return took_us > FAST_US && sleeps(o) != watch.sleeps ? took_us : 0;
 }
 
-static void note_time(struct fetches *f, uint64_t slept_us)
+void sleeps_note(struct sleeps *all, uint64_t slept_us)
 {
     const uint64_t time_ns = MIN(slept_us, TIME_MAX_US) * 1000;
-    f->read_ns = (f->read_ns * (SMOOTHING - 1) + time_ns) / SMOOTHING;
-    if (f->read_ns > SLOW_US * 1000)
-        f->is_slow = true;
-    else if (f->read_ns < FAST_US * 1000)
-        f->is_slow = false;
+    all->read_ns = (all->read_ns * (SMOOTHING - 1) + time_ns) / SMOOTHING;
+    if (all->read_ns > SLOW_US * 1000)
+        all->is_slow = true;
+    else if (all->read_ns < FAST_US * 1000)
+        all->is_slow = false;
+}
+
+/* slept_us NULL: it is not measured. */
+static enum status get(const struct shard_options *o, struct kv *kv, struct bytes key,
+                       struct buf *value, uint64_t *slept_us)
+{
+    struct error e;
+    if (slept_us == NULL)
+        return kv_get(kv, key, value, &e);
+    const struct sleep_watch watch = sleep_watch_begin(o);
+    const enum status status = kv_get(kv, key, value, &e);
+    *slept_us = sleep_watch_end(o, watch);
+    return status;
 }
 
 /* A lone request has nobody who would go on meanwhile: a thread's wake is all that it would get. */
 static bool uses_threads(const struct shard *s, bool is_lone)
 {
-    return s->o.always_fetch || (s->fetches.is_slow && !is_lone);
+    return s->o.always_fetch || (s->fetches.sleeps.is_slow && !is_lone);
 }
 
 /* --- a row ------------------------------------------------------------------------------------ */
@@ -107,9 +105,8 @@ static bool uses_threads(const struct shard *s, bool is_lone)
 static void work(struct job *job)
 {
     struct fetch *f = container_of(job, struct fetch, job);
-    const struct wanted row = {buf_bytes(&f->key), f->walk};
-    f->status = f->is_timed ? timed_get(&f->shard->o, f->kv, row, &f->value, &f->slept_us)
-                            : get(f->kv, row, &f->value);
+    f->status = get(&f->shard->o, f->kv, buf_bytes(&f->key), &f->value,
+                    f->is_timed ? &f->slept_us : NULL);
 }
 
 static void fetch_free(struct fetch *f)
@@ -144,23 +141,32 @@ static void take(struct shard *s, struct bytes key, const struct buf *value, enu
         cache_take(s->cache, key, status == STATUS_OK ? &found : NULL, store_version);
 }
 
+void fetch_submit(struct shard *s, struct awaited awaited, struct job *job)
+{
+    const enum worker worker = awaited.reads == NULL ? WORKER_ENTRY : WORKER_READ;
+    s->o.workers.submit(s->o.workers.context, worker, job);
+}
+
+void fetch_arrived(struct shard *s, struct awaited awaited)
+{
+    if (awaited.rows == NULL)
+        return;
+    CHECK(*awaited.rows > 0);
+    if (--*awaited.rows == 0 && awaited.reads != NULL)
+        cold_fetched(s, awaited.reads);
+}
+
 static void done(struct job *job)
 {
     struct fetch *f = container_of(job, struct fetch, job);
     struct shard *s = f->shard;
-    struct batch *reads = f->reads;
-    uint32_t *rows = f->rows;
     if (f->is_timed)
-        note_time(&s->fetches, f->slept_us);
+        sleeps_note(&s->fetches.sleeps, f->slept_us);
     take(s, buf_bytes(&f->key), &f->value, f->status, f->store_version);
     if (f->early != NULL)
         *f->early = NULL;
+    fetch_arrived(s, f->awaited);
     become_idle(&s->fetches, f);
-    if (rows == NULL)
-        return;
-    CHECK(*rows > 0);
-    if (--*rows == 0 && reads != NULL)
-        cold_fetched(s, reads);
 }
 
 static struct fetch *take_idle(struct shard *s)
@@ -180,22 +186,21 @@ static struct fetch *take_idle(struct shard *s)
 
 struct search {
     struct shard *shard;
-    uint32_t *rows;      /* as in struct fetch */
-    struct batch *reads;
-    uint32_t pass;       /* how often these rows were looked for before */
+    struct awaited awaited;
+    uint32_t pass; /* how often these rows were looked for before */
     bool is_lone;
 };
 
-static void read_here(struct shard *s, struct wanted row)
+static void read_here(struct shard *s, struct bytes key)
 {
     struct kv *kv = state_store_kv(s->o.store);
     uint64_t slept_us;
-    const enum status status = timed_get(&s->o, kv, row, &s->fetches.value, &slept_us);
-    note_time(&s->fetches, slept_us);
-    take(s, row.key, &s->fetches.value, status, cache_store_version(s->cache));
+    const enum status status = get(&s->o, kv, key, &s->fetches.value, &slept_us);
+    sleeps_note(&s->fetches.sleeps, slept_us);
+    take(s, key, &s->fetches.value, status, cache_store_version(s->cache));
 }
 
-static void begin(const struct search *search, struct wanted row, struct fetch **early)
+static void begin(const struct search *search, struct bytes key, struct fetch **early)
 {
     struct shard *s = search->shard;
     struct fetches *all = &s->fetches;
@@ -208,17 +213,14 @@ static void begin(const struct search *search, struct wanted row, struct fetch *
     f->kv = state_store_kv(s->o.store);
     f->store_version = cache_store_version(s->cache);
     buf_reset(&f->key);
-    buf_append_bytes(&f->key, row.key);
-    f->rows = search->rows;
-    f->reads = search->reads;
-    f->walk = row.walk;
+    buf_append_bytes(&f->key, key);
+    f->awaited = search->awaited;
     f->early = early;
     if (early != NULL)
         *early = f;
     else
-        ++*f->rows;
-    const enum worker worker = f->reads == NULL ? WORKER_ENTRY : WORKER_READ;
-    s->o.workers.submit(s->o.workers.context, worker, &f->job);
+        ++*f->awaited.rows;
+    fetch_submit(s, f->awaited, &f->job);
 }
 
 static struct fetch **early_place(struct fetches *all, struct bytes key)
@@ -234,34 +236,34 @@ static bool take_over(const struct search *search, struct bytes key)
         return false;
     *place = NULL;
     f->early = NULL;
-    f->rows = search->rows;
-    ++*f->rows;
+    f->awaited = search->awaited;
+    ++*f->awaited.rows;
     return true;
 }
 
-static void fetch_row(void *context, struct bytes key, enum walk walk)
+static void fetch_row(void *context, struct bytes key)
 {
     const struct search *search = context;
     struct shard *s = search->shard;
-    const struct wanted row = {key, walk};
+    const struct awaited awaited = search->awaited;
     if (!uses_threads(s, search->is_lone)) {
-        read_here(s, row);
+        read_here(s, key);
         return;
     }
-    if (search->reads == NULL)
+    if (awaited.reads == NULL)
         s->fetches.early_writes = EARLY_WRITES;
-    if (search->rows == NULL) {
+    if (awaited.rows == NULL) {
         struct fetch **place = early_place(&s->fetches, key);
         if (*place == NULL) /* else it is left to its entry */
-            begin(search, row, place);
-    } else if (*search->rows < (uint32_t)ROWS_FIRST << 2 * search->pass &&
-               (search->reads != NULL || !take_over(search, key))) {
-        begin(search, row, NULL);
+            begin(search, key, place);
+    } else if (*awaited.rows < (uint32_t)ROWS_FIRST << 2 * search->pass &&
+               (awaited.reads != NULL || !take_over(search, key))) {
+        begin(search, key, NULL);
     }
 }
 
 /* A snapshot's install waits for what is under way: nothing new begins. */
-static bool may_lack(const struct shard *s)
+bool fetch_may_begin(const struct shard *s)
 {
     return s->install.step == INSTALL_NONE && !cache_has_all(s->cache);
 }
@@ -274,10 +276,10 @@ static bool is_due(struct shard *s, const struct search *search)
 
 void fetch_for_read(struct shard *s, const struct request *r, struct batch *reads)
 {
-    struct search search = {.shard = s, .rows = &reads->missing_rows, .reads = reads,
+    struct search search = {.shard = s, .awaited = {&reads->missing_rows, reads},
                             .pass = reads->tries,
                             .is_lone = s->pool.requests <= 1 && r->arg_count <= FEW_ARGS};
-    if (may_lack(s) && (r->arg_count >= MANY_ARGS || is_due(s, &search)))
+    if (fetch_may_begin(s) && (r->arg_count >= MANY_ARGS || is_due(s, &search)))
         machine_tell_missing(s->machine, r, &(struct missing_rows){fetch_row, &search});
 }
 
@@ -286,14 +288,14 @@ void fetch_for_write(struct shard *s, const struct request *r)
     struct fetches *all = &s->fetches;
     const bool is_likely = all->early_writes > 0 && uses_threads(s, false);
     all->early_writes -= is_likely;
-    if ((is_likely || r->arg_count >= MANY_ARGS) && may_lack(s))
+    if ((is_likely || r->arg_count >= MANY_ARGS) && fetch_may_begin(s))
         machine_tell_missing(s->machine, r,
                              &(struct missing_rows){fetch_row, &(struct search){.shard = s}});
 }
 
 uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit)
 {
-    if (!may_lack(s))
+    if (!fetch_may_begin(s))
         return limit;
     const uint32_t fewer =
         expire_tell_missing(s->keyspace, (struct expire_look){now_ms, limit, EXPIRY_ROWS},
@@ -303,13 +305,18 @@ uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit)
 
 void fetch_for_entry(struct shard *s, struct committed *entry)
 {
-    struct search search = {.shard = s, .rows = &entry->missing_rows, .pass = entry->passes++};
+    struct search search = {.shard = s, .awaited.rows = &entry->missing_rows,
+                            .pass = entry->passes++};
     const bool is_next = entry == &s->committed[s->committed_first];
-    bool is_whole = true;
-    if (entry->kind == RAFT_DATA && may_lack(s) && is_due(s, &search))
-        is_whole = machine_tell_entry_missing(s->machine, block_bytes(entry->block), is_next,
-                                              &(struct missing_rows){fetch_row, &search});
-    entry->may_lack_rows = (entry->missing_rows > 0 || !is_whole) && entry->passes < FETCH_PASSES;
+    struct entry_missing told = {.is_whole = true};
+    if (entry->kind == RAFT_DATA && fetch_may_begin(s) &&
+        (s->rehearsals.sleeps.is_slow || is_due(s, &search)))
+        told = machine_tell_entry_missing(s->machine, block_bytes(entry->block), is_next,
+                                          &(struct missing_rows){fetch_row, &search});
+    entry->may_lack_rows =
+        (entry->missing_rows > 0 || !told.is_whole) && entry->passes < FETCH_PASSES;
+    if (told.may_walk && entry->missing_rows == 0)
+        rehearse_entry(s, entry);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

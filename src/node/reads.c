@@ -346,6 +346,7 @@ static bool run_read(struct shard *s, const struct request *r, struct record *re
         .client = client,
         .names = &s->names,
         .long_rows = may_be_long(slot, mode) ? long_reads_rows(s) : 0,
+        .rehearsal = record->rehearsal,
     };
     const enum read_result result = machine_read(s->machine, &run);
     const bool waits_for_source = result == READ_WANTS_SOURCE && mode == RUN_READY;

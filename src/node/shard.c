@@ -45,6 +45,7 @@ static struct shard *shard_new(const struct shard_options *options)
     queue_init(&s->cold);
     queue_init(&s->cold_ready);
     queue_init(&s->long_reads);
+    queue_init(&s->rehearsals.busy);
     fetch_open(s);
     queue_init(&s->blocked);
     heap_init(&s->blocked_due);
@@ -116,6 +117,7 @@ void shard_close(struct shard *s)
     long_reads_free_all(s);
     cold_free_all(s);
     fetch_free_all(s);
+    rehearse_free_all(s);
     blocked_free_all(s);
     relay_free_all(s);
     batch_pool_clear(&s->pool);

@@ -21,6 +21,13 @@ struct committed {
     uint32_t missing_rows; /* that are being fetched for it */
     uint8_t passes;        /* in which its rows were looked for */
     bool may_lack_rows;    /* another one is due when it is next */
+    bool is_rehearsed;
+};
+
+/* How long reads of the store sleep (fetch.c). */
+struct sleeps {
+    uint64_t read_ns; /* smoothed */
+    bool is_slow;     /* as a disk is */
 };
 
 /* Rows of the store on their way to the cache (fetch.c). */
@@ -30,9 +37,16 @@ struct fetches {
     struct fetch *early[512]; /* for writes that are not committed yet, by the hash of their key */
     uint32_t early_writes;    /* so many more are looked at when they come */
     struct buf value;
-    uint64_t read_ns; /* that a read of the store sleeps, smoothed */
-    bool is_slow;     /* as a disk is */
+    struct sleeps sleeps;
     uint64_t count;
+};
+
+struct rehearsals {
+    struct queue busy;
+    uint32_t count;
+    uint64_t begun;
+    struct sleeps sleeps;
+    uint64_t probe_us; /* from then on the next walk is rehearsed, whether walks sleep or not */
 };
 #define COLD_CHAINS 256
 
@@ -130,6 +144,7 @@ struct shard {
     struct buf names;          /* of due keys met */
 
     struct fetches fetches;
+    struct rehearsals rehearsals;
     /* cold.c */
     struct queue cold, cold_ready; /* struct batch, a connection's each: waits for rows; may run */
     struct batch *cold_of[COLD_CHAINS]; /* both, by connection */
@@ -246,6 +261,30 @@ void fetch_for_write(struct shard *s, const struct request *r);
 /* The same for keys that are due. Returns a limit, at most this one, that keeps the wait short. */
 uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit);
 void fetch_free_all(struct shard *s);
+
+/* Who waits for the job of a reader. */
+struct awaited {
+    uint32_t *rows;      /* counts the jobs of an entry, or of reads; NULL: nobody waits yet */
+    struct batch *reads; /* NULL: an entry */
+};
+bool fetch_may_begin(const struct shard *s);
+void fetch_submit(struct shard *s, struct awaited awaited, struct job *job);
+void fetch_arrived(struct shard *s, struct awaited awaited);
+
+/* Around reads of the store, in any thread: all of their time in us, if they slept at all. */
+struct sleep_watch {
+    uint64_t sleeps, began_us;
+};
+struct sleep_watch sleep_watch_begin(const struct shard_options *o);
+uint64_t sleep_watch_end(const struct shard_options *o, struct sleep_watch watch);
+void sleeps_note(struct sleeps *all, uint64_t slept_us);
+
+/* --- rehearse.c: the same for the walks of a read or entry of which no row is being fetched --- */
+
+void rehearse_read(struct shard *s, const struct request *r, struct record *record,
+                   struct batch *reads);
+void rehearse_entry(struct shard *s, struct committed *entry);
+void rehearse_free_all(struct shard *s);
 
 /* --- cold.c ----------------------------------------------------------------------------------- */
 

@@ -1,7 +1,9 @@
 """cold_tests.py -- on a slow disk the readers fetch rows, not the thread that serves all clients (src/node/fetch.c)."""
+import contextlib
+import functools
 import os
 import random
-from typing import Callable
+from typing import Callable, Iterator
 
 from avow import Client, Cluster, Node, Skipped
 from shim import DELAY, READ, BadDisk
@@ -12,6 +14,8 @@ ASKED = 200
 OBJECTS = 30
 LONG_BYTES = 500000
 ELEMENTS = 200  # of an object: more than are packed
+LARGE, LARGE_BYTES = 20000, 500  # elements of an object that is larger than the cache, and each
+WALKS = 60
 
 
 def value(name: object, size: int = 4000) -> bytes:
@@ -56,18 +60,27 @@ def fill(client: Client) -> None:
     client.call("SAVE")
 
 
-def the_data_loop_leaves_cold_rows_to_the_readers() -> None:
+@contextlib.contextmanager
+def slow_node(fill_with: Callable[[Client], None]) -> Iterator[Node]:
+    """It has no row in memory, and each read of its state takes a millisecond."""
     if not os.path.exists("/proc/self/io"):
         raise Skipped("the kernel does not count what threads read")
     with Cluster(1, namespaces=False, options=["--cache-size", "4mb"]) as cluster:
         cluster.form()
         node = cluster.nodes[0]
-        fill(Client(node.address))
+        fill_with(Client(node.address))
         assert node.terminate(30) == 0
         disk = BadDisk(node)
         node.start()
         cluster.wait_writable()
         disk.set(DELAY, READ, "state/", 1)
+        yield node
+        disk.heal()
+        cluster.check_logs()
+
+
+def the_data_loop_leaves_cold_rows_to_the_readers() -> None:
+    with slow_node(fill) as node:
         client = Client(node.address)
         parts = (range(first, first + ASKED) for first in range(0, ROWS, ASKED))
 
@@ -106,8 +119,48 @@ def the_data_loop_leaves_cold_rows_to_the_readers() -> None:
         is_fetched(node, "walks of small objects", walks)
         is_fetched(node, "a long string and a whole set", wholes)
         is_fetched(node, "expiry", expiry)
-        disk.heal()
-        cluster.check_logs()
 
 
-TESTS = [the_data_loop_leaves_cold_rows_to_the_readers]
+def fill_large(client: Client) -> None:
+    for first in range(0, LARGE, 500):
+        numbers = range(first, first + 500)
+        values = [value(i, LARGE_BYTES) for i in numbers]
+        pipeline(client, [["RPUSH", "list", *values], ["APPEND", "string", b"".join(values)],
+                          ["ZADD", "zset", *(word for pair in zip(numbers, values) for word in pair)],
+                          ["HSET", "hash", *(word for pair in zip(numbers, values) for word in pair)],
+                          ["MSET", *(word for pair in zip(numbers, values) for word in pair)],
+                          *(["XADD", "stream", i + 1, "f", each] for i, each in zip(numbers, values))])
+    client.call("SAVE")
+
+
+def walks_in_large_objects_are_rehearsed_by_the_readers() -> None:
+    def element(i: int) -> bytes:
+        return value(i, LARGE_BYTES)
+
+    chance = random.Random(1)
+    walks: dict[str, Callable[[int], bool]] = {
+        "LRANGE": lambda i: client.call("LRANGE", "list", i, i + 1) == [element(i), element(i + 1)],
+        "ZRANGE": lambda i: client.call("ZRANGE", "zset", i, i) == [element(i)],
+        "ZRANK": lambda i: client.call("ZRANK", "zset", element(i)) == i,
+        "XREAD": lambda i: client.call("XREAD", "BLOCK", 0, "COUNT", 1, "STREAMS", "stream", i)[0][1][0][1][1] == element(i),
+        "GETRANGE": lambda i: client.call("GETRANGE", "string", i * LARGE_BYTES, i * LARGE_BYTES + 9) == element(i)[:10],
+        "HRANDFIELD": lambda i: len(client.call("HRANDFIELD", "hash", 2)) == 2,
+        "SCAN": lambda i: len(client.call("SCAN", chance.getrandbits(51))[1]) > 0,
+        "LSET": lambda i: client.call("LSET", "list", i, element(i)) == b"OK",
+        "a transaction that writes": lambda i: pipeline(
+            client, [["MULTI"], ["SET", "other", 1], ["LINDEX", "list", i], ["EXEC"]])[-1] == [b"OK", element(i)],
+    }
+
+    def walk(name: str) -> None:
+        for _ in range(WALKS):
+            assert walks[name](chance.randrange(LARGE - 1)), name
+
+    with slow_node(fill_large) as node:
+        client = Client(node.address)
+        client.call("SET", "other", 0)
+        client.call("EXISTS", "list", "zset", "stream", "string", "hash")
+        for name in walks:
+            is_fetched(node, name, functools.partial(walk, name))
+
+
+TESTS = [the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_are_rehearsed_by_the_readers]

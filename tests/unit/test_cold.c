@@ -5,22 +5,10 @@
 
 #include <stdio.h>
 
-#include "shard_world.h"
+#include "cold_world.h"
 
 #include "base/encode.h"
 #include "machine/follow.h"
-
-static void forget_rows(struct sw_world *w)
-{
-    w->holds_fetches = false;
-    sw_settle(w);
-    assert_false(shard_flush(w->shard));
-    sw_settle(w);
-    assert_int_equal(w->durable, w->commit);
-    sw_crash(w, KV_MEM_POWER_LOSS);
-    sw_settle(w);
-    w->holds_fetches = true;
-}
 
 /* Keys a, b and c are 1, 2 and 3, hash h has 600 fields, and no row of them is in memory. */
 static void begin(struct sw_world *w)
@@ -43,20 +31,6 @@ static void end(struct sw_world *w, struct sw_request *requests, size_t count)
     for (size_t i = 0; i < count; i++)
         sw_request_clear(&requests[i]);
     sw_clear(w);
-}
-
-static void turns(struct sw_world *w)
-{
-    for (int i = 0; i < 10; i++) {
-        w->now_us += 1000;
-        sw_turn(w);
-        sw_receive(w, 100);
-        sw_append(w, 100);
-        sw_commit(w, w->log_count);
-        sw_mail(w, 100);
-        while (w->read_count > 0)
-            sw_answer(w, SW_OK);
-    }
 }
 
 static void a_read_that_waits_for_the_disk_waits_alone(void **state)
@@ -167,13 +141,6 @@ static void an_element_of_a_large_object_is_fetched_behind_its_key(void **state)
     end(&w, r, 2);
 }
 
-static void fetch_all(struct sw_world *w)
-{
-    while (w->fetch_count > 0)
-        sw_fetch(w, 0);
-    turns(w);
-}
-
 /* What is taken for present by a part of its hash would be read by the data loop. */
 static void each_cold_row_among_others_is_fetched(void **state)
 {
@@ -258,15 +225,6 @@ static void rows_beyond_the_look_ahead_are_fetched_too(void **state)
     end(&w, r, 2);
 }
 
-/* How many rows went to threads until all was done. */
-static uint32_t fetched_rows(struct sw_world *w)
-{
-    uint32_t count = 0;
-    for (turns(w); w->fetch_count > 0; fetch_all(w))
-        count += w->fetch_count;
-    return count;
-}
-
 static void the_row_of_a_write_is_read_once_while_it_is_replicated(void **state)
 {
     (void)state;
@@ -317,7 +275,7 @@ static void each_element_that_a_command_names_is_fetched(void **state)
         {"ZADD z XX CH 0.5 m1 0.5 m2", ":2\r\n", 2 + 1}, /* and CH, taken for one */
         {"ZINCRBY z 1 m3", "$1\r\n4\r\n", 1},
         {"ZMSCORE z m4 m5", "*2\r\n$1\r\n4\r\n$1\r\n5\r\n", 2},
-        {"ZCOUNT z 10 11", ":2\r\n", 0},
+        {"ZCOUNT z 10 11", ":2\r\n", 0 + 1}, /* no row, but a rehearsal */
     };
     struct sw_world w;
     char text[64];
@@ -500,14 +458,6 @@ static void who_left_while_his_row_was_read_is_not_answered(void **state)
     end(&w, r, 2);
 }
 
-static void write_now(struct sw_world *w, const char *text)
-{
-    w->holds_fetches = false;
-    sw_write(w, NULL, text);
-    sw_settle(w);
-    w->holds_fetches = true;
-}
-
 static void a_long_read_sees_its_moment_while_others_go_on(void **state)
 {
     (void)state;
@@ -518,6 +468,8 @@ static void a_long_read_sees_its_moment_while_others_go_on(void **state)
     write_now(&w, "HSET h f0 before");
     sw_read(&w, &r[0], "HVALS h");
     sw_read(&w, &r[1], "HGET h f0");
+    turns(&w);
+    sw_fetch(&w, 0); /* the rehearsal */
     turns(&w);
     sw_write(&w, &r[2], "HSET h f0 after f1 after");
     turns(&w);

@@ -111,10 +111,28 @@ static void a_gap_never_holds_a_row_however_they_are_noted_and_cut(void **state)
     free(m);
 }
 
+static void a_range_overlaps_a_gap_if_they_share_a_key(void **state)
+{
+    (void)state;
+    struct gaps g = {0};
+    assert_false(gaps_overlap(&g, BYTES("a"), BYTES("z")));
+    gaps_note(&g, (struct gap_edge){BYTES("c"), false}, (struct gap_edge){BYTES("f"), false});
+    gaps_note(&g, (struct gap_edge){BYTES("m"), false}, (struct gap_edge){BYTES("p"), false});
+    assert_false(gaps_overlap(&g, BYTES("a"), BYTES("c")));
+    assert_false(gaps_overlap(&g, BYTES("f"), BYTES("m")));
+    assert_false(gaps_overlap(&g, BYTES("p"), BYTES("z")));
+    assert_true(gaps_overlap(&g, BYTES("a"), BYTES("d")));
+    assert_true(gaps_overlap(&g, BYTES("d"), BYTES("e")));
+    assert_true(gaps_overlap(&g, BYTES("o"), BYTES("z")));
+    assert_true(gaps_overlap(&g, BYTES("g"), BYTES("z")));
+    gaps_clear(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_gap_never_holds_a_row_however_they_are_noted_and_cut),
+        cmocka_unit_test(a_range_overlaps_a_gap_if_they_share_a_key),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

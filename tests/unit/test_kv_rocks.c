@@ -506,6 +506,43 @@ static void a_deleted_range_gives_its_files_back_and_no_row_comes_back(void **st
     give_a_range_back(KV_GENTLY);
 }
 
+static void *give_all_back(void *kv)
+{
+    struct error e;
+    const struct kv_range all = {BYTES("r"), BYTES("s")};
+    return kv_give_back(kv, &all, 1, KV_AT_ONCE, &e) == STATUS_OK ? kv : NULL;
+}
+
+static void files_are_not_given_back_under_a_brief_snapshot(void **state)
+{
+    (void)state;
+    const uint64_t numbers[] = {0, 5000, 9999};
+    const struct kv_range all = {BYTES("r"), BYTES("s")};
+    struct place place;
+    struct kv *kv;
+    pthread_t giver;
+    void *result;
+    place_open(&place, PLACE_REAL, 1);
+    const struct kv_options options = {.path = place_path(&place, "db"),
+                                       .create_if_missing = true};
+    MUST(kv_open(place.disk, &options, &kv, error));
+    struct many_rows *rows = xcalloc(1, sizeof(*rows));
+    rows->count = 10000;
+    MUST(kv_ingest(kv, &(struct kv_ingest){next_noisy_row, rows, NULL, 0}, error));
+    struct kv *snapshot = kv_snapshot_briefly(kv);
+    MUST(kv_ingest(kv, &(struct kv_ingest){next_row, rows, &all, 1}, error));
+    assert_int_equal(pthread_create(&giver, NULL, give_all_back, kv), 0);
+    usleep(100000);
+    assert_rows(snapshot, numbers, ARRAY_COUNT(numbers), STATUS_OK);
+    kv_close(snapshot);
+    pthread_join(giver, &result);
+    assert_non_null(result);
+    assert_rows(kv, numbers, ARRAY_COUNT(numbers), STATUS_NOT_FOUND);
+    kv_close(kv);
+    free(rows);
+    place_close(&place);
+}
+
 #define LOG_ENTRIES ((uint64_t)32 * 64)
 
 /* A log of 16 MiB, of which what is up to index is dead. */
@@ -789,6 +826,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered),
         cmocka_unit_test(dead_files_of_the_state_go_with_the_next_ingest),
         cmocka_unit_test(a_deleted_range_gives_its_files_back_and_no_row_comes_back),
+        cmocka_unit_test(files_are_not_given_back_under_a_brief_snapshot),
         cmocka_unit_test(a_log_at_rest_gives_back_what_a_busy_one_leaves),
         cmocka_unit_test(what_stays_is_there_wherever_the_log_is_cut),
         cmocka_unit_test(space_is_given_back_only_where_there_is_room_for_what_stays),

@@ -1,0 +1,85 @@
+/* rehearsal.c -- see rehearsal.h. */
+
+#include "command/rehearsal.h"
+
+#include <stdlib.h>
+
+#include "base/panic.h"
+#include "base/prng.h"
+#include "command/long_read.h"
+#include "command/settings.h"
+#include "keyspace/view.h"
+
+struct rehearsal {
+    const struct command *command;
+    struct settings settings;
+    uint8_t hash_key[SIPHASH_KEY_SIZE];
+    uint64_t seed;
+    uint32_t db, level, arg_count;
+    struct bytes args[]; /* their bytes follow */
+};
+
+struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed)
+{
+    CHECK(x->command->walks);
+    size_t size = sizeof(struct rehearsal) + x->arg_count * sizeof(struct bytes);
+    for (uint32_t i = 0; i < x->arg_count; i++)
+        size += x->args[i].size;
+    struct rehearsal *r = xmalloc(size);
+    *r = (struct rehearsal){.command = x->command,
+                            .settings = *x->settings,
+                            .seed = seed,
+                            .db = x->db,
+                            .level = x->level,
+                            .arg_count = x->arg_count};
+    memcpy(r->hash_key, keyspace_hash_key(x->keyspace), sizeof(r->hash_key));
+    uint8_t *to = (uint8_t *)&r->args[r->arg_count];
+    for (uint32_t i = 0; i < x->arg_count; to += x->args[i++].size) {
+        r->args[i] = bytes_of(to, x->args[i].size);
+        if (x->args[i].size > 0)
+            memcpy(to, x->args[i].data, x->args[i].size);
+    }
+    return r;
+}
+
+static void run_on(const struct rehearsal *r, struct keyspace *keyspace)
+{
+    struct prng chance;
+    struct arena arena;
+    struct buf out = {0};
+    prng_seed(&chance, r->seed);
+    arena_init(&arena);
+    struct exec x = {
+        .keyspace = keyspace,
+        .settings = &r->settings,
+        .command = r->command,
+        .args = r->args,
+        .arg_count = r->arg_count,
+        .db = r->db,
+        .chance = &chance,
+        .arena = &arena,
+        .reply = {.out = &out, .protocol = 2, .size_max = LONG_READ_BYTES},
+        .level = r->level,
+        .made_max = LONG_READ_BYTES,
+        .long_rows = LONG_READ_ROWS,
+        .is_rehearsal = true,
+    };
+    r->command->run(&x);
+    arena_clear(&arena);
+    buf_clear(&out);
+}
+
+void rehearsal_run(struct rehearsal *r, struct kv *state)
+{
+    struct keyspace *keyspace = view_stored(state, r->hash_key);
+    if (keyspace == NULL)
+        return;
+    if (r->db < keyspace_database_count(keyspace))
+        run_on(r, keyspace);
+    view_stored_close(keyspace);
+}
+
+void rehearsal_free(struct rehearsal *r)
+{
+    free(r);
+}

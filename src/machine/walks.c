@@ -1,0 +1,106 @@
+/* walks.c -- the commands of a request that may come to rows which memory lacks and missing.c
+ * cannot name, for the node to have them rehearsed (command/rehearsal.h). Hints, as there. */
+
+#include "machine/machine_internal.h"
+
+#include "base/panic.h"
+#include "command/keyspec.h"
+
+/* A rehearsal copies the arguments, and reads each key from the store, also one in memory. */
+#define KEYS_MAX 16
+#define ARGS_BYTES_MAX ((size_t)16 << 10)
+#define LIKE_ARGS_MAX 4
+
+uint64_t walks_seed(const struct machine *m, uint32_t rehearsal)
+{
+    return m->options.local_seed + rehearsal;
+}
+
+static bool may_be_cold(struct machine *m, const struct request *r, const struct key_list *keys)
+{
+    if (keys->count == 0)
+        return keyspace_walk_of_keys_may_be_cold(m->keyspace, r->db);
+    for (size_t i = 0; i < keys->count; i++)
+        if (keyspace_walk_may_be_cold(m->keyspace, r->db, r->args[keys->keys[i].position]))
+            return true;
+    return false;
+}
+
+static bool is_short(const struct request *r)
+{
+    size_t size = 0;
+    for (uint32_t i = 0; i < r->arg_count; i++)
+        size += sizeof(r->args[i]) + r->args[i].size;
+    return size <= ARGS_BYTES_MAX;
+}
+
+/* The read that comes to the same rows as the write r. */
+static struct request read_like(struct machine *m, const struct request *r, const char *pattern)
+{
+    struct bytes *args = arena_alloc(&m->arena, LIKE_ARGS_MAX * sizeof(*args));
+    struct request read = {.kind = REQ_COMMAND, .db = r->db, .args = args};
+    for (const char *word = pattern; *word != '\0'; word += *word == ' ') {
+        const size_t size = strcspn(word, " ");
+        CHECK(read.arg_count < LIKE_ARGS_MAX);
+        CHECK(word[0] != '$' || (uint32_t)(word[1] - '0') < r->arg_count);
+        args[read.arg_count++] = word[0] == '$' ? r->args[word[1] - '0'] : bytes_of(word, size);
+        word += size;
+    }
+    return read;
+}
+
+/* Reads run on their origin alone. false: no more are wanted. */
+static bool of_command(struct machine *m, struct request r, bool is_origin,
+                       const struct cold_walks *walks)
+{
+    struct key_list keys;
+    const struct command *command = command_at_level(ahead_keys(m, &r, &keys), m->level);
+    if (command != NULL && command->reads_like != NULL) {
+        r = read_like(m, &r, command->reads_like);
+        command = ahead_keys(m, &r, &keys);
+    } else if (!is_origin) {
+        return true;
+    }
+    if (command == NULL || !command->walks || keys.count > KEYS_MAX ||
+        missing_is_passed_over(command, &r) || !may_be_cold(m, &r, &keys) || !is_short(&r))
+        return true;
+    struct exec x;
+    exec_begin(m, &x, &r);
+    x.command = command;
+    return walks->take(walks->context, rehearsal_new(&x, walks_seed(m, walks->number)));
+}
+
+static bool of_request(struct machine *m, const struct request *r, bool is_origin,
+                       const struct cold_walks *walks)
+{
+    if (r->kind != REQ_EXEC)
+        return of_command(m, *r, is_origin, walks);
+    struct request command;
+    for (uint32_t i = 1; i < r->arg_count; i++)
+        if (exec_decode_command(r->args[i], &m->arena, &command) &&
+            !of_command(m, command, is_origin, walks))
+            return false;
+    return true;
+}
+
+void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks)
+{
+    of_request(m, r, true, walks);
+    arena_reset(&m->arena);
+}
+
+void machine_tell_entry_walks(struct machine *m, struct bytes payload,
+                              const struct cold_walks *walks)
+{
+    struct entry_head head;
+    struct reader reader;
+    struct request r;
+    struct error e;
+    if (entry_decode(payload, &head, &reader, &e) != STATUS_OK)
+        return;
+    const bool is_origin = entry_is_own(m, &head);
+    for (uint32_t i = 0; i < head.count && request_decode(&reader, &m->arena, &r); i++)
+        if (!of_request(m, &r, is_origin, walks))
+            break;
+    arena_reset(&m->arena);
+}

@@ -1,0 +1,119 @@
+/* rehearse.c -- reads that walk are rehearsed by the readers while walks sleep on the disk
+ * (command/rehearsal.h), once the rows that they name are there (fetch.c).
+ *
+ * A rehearsal doubles the work. So while walks do not sleep, only one in PROBE_US is rehearsed, to
+ * find out when they begin to; and the next one behind each that slept. */
+
+#include "node/shard_internal.h"
+
+#include <stdlib.h>
+
+#include "base/panic.h"
+#include "kv/kv.h"
+#include "kv/state_store.h"
+
+#define REHEARSALS_MAX 1024 /* at once; a walk beyond them reads the disk itself */
+#define PROBE_US 10000
+#define COST 3 /* of a rehearsal, in fetches of a row: walks have to sleep that much longer */
+
+struct rehearsal_job {
+    struct queue_node node; /* of rehearsals.busy */
+    struct job job;
+    struct shard *shard;
+    struct kv *kv;
+    struct rehearsal *rehearsal;
+    struct awaited awaited;
+    uint64_t slept_us;
+};
+
+static void work(struct job *job)
+{
+    struct rehearsal_job *j = container_of(job, struct rehearsal_job, job);
+    struct kv *state = kv_snapshot_briefly(j->kv);
+    const struct sleep_watch watch = sleep_watch_begin(&j->shard->o);
+    rehearsal_run(j->rehearsal, state);
+    j->slept_us = sleep_watch_end(&j->shard->o, watch);
+    kv_close(state);
+}
+
+static void job_free(struct rehearsal_job *j)
+{
+    j->shard->rehearsals.count--;
+    queue_remove(&j->node);
+    rehearsal_free(j->rehearsal);
+    free(j);
+}
+
+static void done(struct job *job)
+{
+    struct rehearsal_job *j = container_of(job, struct rehearsal_job, job);
+    struct rehearsals *all = &j->shard->rehearsals;
+    sleeps_note(&all->sleeps, j->slept_us / COST);
+    if (j->slept_us > 0)
+        all->probe_us = 0;
+    fetch_arrived(j->shard, j->awaited);
+    job_free(j);
+}
+
+static bool is_due(const struct shard *s)
+{
+    const struct rehearsals *all = &s->rehearsals;
+    return all->count < REHEARSALS_MAX && fetch_may_begin(s) &&
+           (s->o.always_fetch || all->sleeps.is_slow || s->now_us >= all->probe_us);
+}
+
+struct search {
+    struct shard *shard;
+    struct awaited awaited;
+};
+
+static bool begin(void *context, struct rehearsal *rehearsal)
+{
+    const struct search *search = context;
+    struct shard *s = search->shard;
+    struct rehearsal_job *j = xmalloc(sizeof(*j));
+    *j = (struct rehearsal_job){.job = {.work = work, .done = done},
+                                .shard = s,
+                                .kv = state_store_kv(s->o.store),
+                                .rehearsal = rehearsal,
+                                .awaited = search->awaited};
+    queue_push_back(&s->rehearsals.busy, &j->node);
+    s->rehearsals.count++;
+    s->rehearsals.begun++;
+    s->rehearsals.probe_us = s->now_us + PROBE_US;
+    ++*j->awaited.rows;
+    fetch_submit(s, j->awaited, &j->job);
+    return s->rehearsals.count < REHEARSALS_MAX; /* a probe is of a whole request or entry */
+}
+
+void rehearse_read(struct shard *s, const struct request *r, struct record *record,
+                   struct batch *reads)
+{
+    if (record->rehearsal != 0 || !is_due(s))
+        return;
+    struct search search = {s, {&reads->missing_rows, reads}};
+    const uint64_t begun = s->rehearsals.begun;
+    const uint32_t number = (uint32_t)(begun % UINT32_MAX) + 1;
+    machine_tell_walks(s->machine, r, &(struct cold_walks){begin, &search, number});
+    if (s->rehearsals.begun != begun)
+        record->rehearsal = number;
+}
+
+void rehearse_entry(struct shard *s, struct committed *entry)
+{
+    if (entry->is_rehearsed || !is_due(s))
+        return;
+    struct search search = {s, {.rows = &entry->missing_rows}};
+    entry->is_rehearsed = true;
+    machine_tell_entry_walks(s->machine, block_bytes(entry->block),
+                             &(struct cold_walks){.take = begin, .context = &search});
+}
+
+void rehearse_free_all(struct shard *s)
+{
+    const struct queue *all = &s->rehearsals.busy;
+    for (struct queue_node *n = queue_first(all), *next; n != NULL; n = next) {
+        next = queue_next(all, n);
+        job_free(container_of(n, struct rehearsal_job, node));
+    }
+}

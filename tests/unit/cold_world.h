@@ -1,0 +1,58 @@
+/* cold_world.h -- a shard_world whose readers work only when the test says so. */
+
+#ifndef TESTS_COLD_WORLD_H
+#define TESTS_COLD_WORLD_H
+
+#include "shard_world.h"
+
+static inline void forget_rows(struct sw_world *w)
+{
+    w->holds_fetches = false;
+    sw_settle(w);
+    assert_false(shard_flush(w->shard));
+    sw_settle(w);
+    assert_int_equal(w->durable, w->commit);
+    sw_crash(w, KV_MEM_POWER_LOSS);
+    sw_settle(w);
+    w->holds_fetches = true;
+}
+
+static inline void turns(struct sw_world *w)
+{
+    for (int i = 0; i < 10; i++) {
+        w->now_us += 1000;
+        sw_turn(w);
+        sw_receive(w, 100);
+        sw_append(w, 100);
+        sw_commit(w, w->log_count);
+        sw_mail(w, 100);
+        while (w->read_count > 0)
+            sw_answer(w, SW_OK);
+    }
+}
+
+static inline void fetch_all(struct sw_world *w)
+{
+    while (w->fetch_count > 0)
+        sw_fetch(w, 0);
+    turns(w);
+}
+
+/* How many jobs went to threads until all was done. */
+static inline uint32_t fetched_rows(struct sw_world *w)
+{
+    uint32_t count = 0;
+    for (turns(w); w->fetch_count > 0; fetch_all(w))
+        count += w->fetch_count;
+    return count;
+}
+
+static inline void write_now(struct sw_world *w, const char *text)
+{
+    w->holds_fetches = false;
+    sw_write(w, NULL, text);
+    sw_settle(w);
+    w->holds_fetches = true;
+}
+
+#endif
