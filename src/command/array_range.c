@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "command/long_read.h"
 #include "command/room.h"
 #include "command/settings.h"
 #include "command/table.h"
@@ -24,7 +25,7 @@ void array_reply_all(struct exec *x, struct object *array, struct array_range ra
     struct array_walk w;
     struct bytes value;
     uint64_t index, left = range.last - range.first + 1;
-    if (!reply_is_charged(x))
+    if (!reply_is_charged(x) || long_read_takes_part(x, array, left))
         return;
     array_walk_begin(&w, array, range, direction);
     while (!room_is_over(x) && array_walk_next(&w, &index, &value)) {
@@ -84,7 +85,8 @@ static void arscan(struct exec *x)
     uint64_t index, count = 0;
     const size_t begun = reply_array_begin(x);
     array_walk_begin(&w, &array, range, direction);
-    for (; count < (uint64_t)limit && !room_is_over(x) && array_walk_next(&w, &index, &value);
+    for (; count < (uint64_t)limit && !room_is_over(x) && !long_read_takes_rest(x, &array, count) &&
+           array_walk_next(&w, &index, &value);
          count++)
         reply_array_pair(x, index, value);
     array_walk_end(&w);

@@ -8,6 +8,7 @@
 
 #include "base/real.h"
 #include "command/glob.h"
+#include "command/long_read.h"
 #include "command/regex.h"
 #include "command/room.h"
 #include "command/table.h"
@@ -163,11 +164,12 @@ static void search(struct exec *x, struct object *array, const struct grep *g)
     struct array_walk w;
     struct bytes value;
     struct buf folded = {0};
-    uint64_t index;
+    uint64_t index, walked = 0;
     int64_t found = 0;
     const size_t begun = reply_array_begin(x);
     array_walk_begin(&w, array, g->range, g->direction);
-    while (found < g->limit && !room_is_over(x) && array_walk_next(&w, &index, &value)) {
+    while (found < g->limit && !room_is_over(x) && !long_read_takes_rest(x, array, walked++) &&
+           array_walk_next(&w, &index, &value)) {
         if (!fits(x, g, value, &folded))
             continue;
         found++;
@@ -284,7 +286,9 @@ static void arop(struct exec *x)
         !open_key(x, 1, TYPE_ARRAY, &array))
         return;
     array_walk_begin(&w, &array, range, FORWARD);
-    if (operation <= OP_MAX)
+    if (long_read_takes_part(x, &array, range.last - range.first + 1))
+        reply_null(x);
+    else if (operation <= OP_MAX)
         reply_number(x, &w, operation);
     else if (operation <= OP_XOR)
         reply_bits(x, &w, operation);

@@ -223,11 +223,12 @@ static void bitcount(struct exec *x)
 }
 
 /* The first bit of the kind in the range, or -1. */
-static int64_t find_bit(struct object *o, struct bit_range range, bool bit)
+static int64_t find_bit(struct exec *x, struct object *o, struct bit_range range, bool bit)
 {
     struct bit_walk w = {.o = o, .range = range, .next = (size_t)range.first / 8, .fill = !bit};
     const uint8_t nothing = bit ? 0x00 : 0xff;
     int64_t base = range.first / 8 * 8;
+    uint64_t pieces = 0;
     for (struct bytes piece = next_piece(&w); piece.size > 0; piece = next_piece(&w)) {
         for (size_t i = 0; i < piece.size; i++) {
             const uint8_t byte = bytes_data(piece)[i];
@@ -237,6 +238,9 @@ static int64_t find_bit(struct object *o, struct bit_range range, bool bit)
             return base + (int64_t)i * 8 + __builtin_clz(sought) - 24;
         }
         base += (int64_t)piece.size * 8;
+        pieces++;
+        if ((pieces & (pieces - 1)) == 0 && long_read_takes_part(x, o, 2 * pieces * PIECE_SIZE))
+            break;
     }
     return -1;
 }
@@ -258,7 +262,7 @@ static void reply_position(struct exec *x, struct object *o, bool bit)
         reply_int64(x, -1);
         return;
     }
-    int64_t position = find_bit(o, range, bit);
+    int64_t position = find_bit(x, o, range, bit);
     if (position < 0 && !bit && x->arg_count <= 4) /* without an end, zeros follow the string */
         position = (int64_t)size * 8;
     reply_int64(x, position);

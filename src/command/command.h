@@ -110,6 +110,7 @@ struct exec {
     uint64_t made, made_max;         /* bytes of replies and copies; room.h. made_max 0: no bound */
     uint64_t long_rows;              /* from so many on a read is long (long_read.h); 0: never */
     struct long_read *long_read;     /* it was: what is left for a worker */
+    bool is_taken;                   /* it was long: the rest of this run is of no matter */
     bool is_in_worker;               /* this is that run */
     bool is_rehearsal;               /* rehearsal.h */
     struct acl *acl;                 /* all users (acl_user.h); NULL: nobody asks for rights */
@@ -137,7 +138,7 @@ struct command {
     struct key_spec keys[KEY_SPECS_MAX]; /* up to the first without flags */
     struct element_spec elements;        /* first 0: it names none */
     bool walks;                /* it reads rows that it does not name, and may be rehearsed
-                                  (rehearsal.h): CMD_READ, no host, memory within its room */
+                                  (rehearsal.h) as a read: no host, memory within its room */
     const char *reads_like;    /* a write that reads such rows: what is rehearsed in its stead, with
                                   $1 to $9 for its arguments. NULL: nothing */
     const char *group;         /* "string", "generic", "connection" ... */

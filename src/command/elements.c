@@ -167,12 +167,19 @@ bool arg_draw(struct exec *x, uint32_t n, struct draw *d)
     return true;
 }
 
+static bool is_long_draw(struct exec *x, const struct object *o, const struct draw *d)
+{
+    const uint64_t all = object_count(o), count = d->again ? d->count : MIN(d->count, all);
+    const uint64_t seeks = all > WALKED_MAX ? count * SEEK_COST : count;
+    return long_read_takes(x, d->again ? seeks : MIN(seeks, all), o->size_bytes / all * count);
+}
+
 void reply_draw(struct exec *x, enum type type, uint8_t space, const struct draw *d)
 {
     struct object o;
     if (!open_key(x, 1, type, &o))
         return;
-    if (o.type == TYPE_NONE) {
+    if (o.type == TYPE_NONE || is_long_draw(x, &o, d)) {
         reply_array(x, 0);
     } else if (d->again) {
         reply_array(x, d->count * d->bulks);

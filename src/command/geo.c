@@ -11,6 +11,7 @@
 
 #include "base/panic.h"
 #include "command/geohash.h"
+#include "command/long_read.h"
 #include "command/room.h"
 #include "command/table.h"
 #include "command/zset.h"
@@ -201,6 +202,7 @@ struct search {
     bool store_distance;
     struct place *at;
     size_t count, capacity;
+    uint64_t walked; /* members, found or not */
 };
 
 static bool take_member(struct exec *x, uint32_t n, struct search *s)
@@ -410,7 +412,8 @@ static void find_in_range(struct exec *x, struct search *s, const struct geo_ran
                                       .high = {.score = range->high, .open = true}};
     struct zset_walk w;
     zset_walk_begin(&w, &s->zset, &scores, FORWARD);
-    while (!is_complete(s) && !room_is_over(x) && zset_walk_next(&w)) {
+    while (!is_complete(s) && !room_is_over(x) &&
+           !long_read_takes_rest(x, &s->zset, s->walked++) && zset_walk_next(&w)) {
         struct place p = {.member = w.member, .point = geo_point_of(w.score), .score = w.score};
         if (geo_within(m, &s->shape, p.point, wants_distance ? &p.distance : NULL))
             list_place(x, s, &p);
@@ -441,8 +444,10 @@ static void find_places(struct exec *x, struct search *s)
     if (s->shape.vertex_count > 0)
         geo_make_polygon(math_of(x), &s->shape);
     const size_t count = geo_cover(math_of(x), &s->shape, ranges);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count && !x->is_taken; i++)
         find_in_range(x, s, &ranges[i]);
+    if (x->is_taken)
+        s->count = 0;
     if (s->order == AS_FOUND && s->limit > 0 && !s->any)
         s->order = NEAREST_FIRST;
     if (s->order != AS_FOUND && s->count > 1)
@@ -579,6 +584,7 @@ const struct command geo_commands[] = {
          CMD_STORE_OPTION | CMD_DENY_OOM | CMD_MOVABLE_KEYS,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS), KEY_WORD("STORE", 6, 0, 0, KEY_OW | KEY_UPDATE),
          KEY_WORD("STOREDIST", 6, 0, 0, KEY_OW | KEY_UPDATE)},
+     .walks = true,
      .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(N+log(M))",
      .makes_much = 1,
      .summary = "Places within a radius around a point; may store them.",
@@ -593,6 +599,7 @@ const struct command geo_commands[] = {
          CMD_STORE_OPTION | CMD_DENY_OOM | CMD_MOVABLE_KEYS,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS), KEY_WORD("STORE", 5, 0, 0, KEY_OW | KEY_UPDATE),
          KEY_WORD("STOREDIST", 5, 0, 0, KEY_OW | KEY_UPDATE)}, .elements = {.first = 2},
+     .walks = true,
      .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(N+log(M))",
      .makes_much = 1,
      .summary = "Places within a radius around a place; may store them.",

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "base/prng.h"
 #include "command/keyspec.h"
 #include "command/settings.h"
 #include "keyspace/object.h"
@@ -19,6 +20,7 @@ struct long_read {
     struct view *view;
     struct exec exec;
     struct settings settings;
+    struct prng chance;
     struct arena arena;
     struct buf out;
     bool (*is_wanted)(void *context);
@@ -40,12 +42,12 @@ static struct view *view_of_keys(struct exec *x, size_t dirty_max)
 bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
 {
     const uint64_t work = rows + bytes / ROW_BYTES;
-    if (x->long_rows == 0 || work < x->long_rows)
+    if (x->is_taken)
+        return true;
+    if (x->long_rows == 0 || work < x->long_rows || x->in_script)
         return false;
     if (x->is_rehearsal)
-        return true;
-    if (x->in_script || (x->command->flags & CMD_BLOCKING))
-        return false;
+        return x->is_taken = true;
     const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
     struct view *view = view_of_keys(x, DIRTY_ROWS + (is_in_memory ? rows : work) / 2);
     if (view == NULL)
@@ -63,12 +65,14 @@ bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
         .args = args,
         .arg_count = x->arg_count,
         .db = x->db,
+        .chance = &r->chance,
         .arena = &r->arena,
         .reply = {.out = &r->out, .protocol = x->reply.protocol, .size_max = x->reply.size_max},
         .level = x->level,
         .is_in_worker = true,
     };
-    x->long_rows = 0;
+    prng_seed(&r->chance, prng_next(x->chance));
+    x->is_taken = true;
     x->long_read = r;
     return true;
 }

@@ -5,7 +5,7 @@
  *     data loop:  its reply is delivered
  *
  * Only a read by itself does so: not one in a transaction, a script or the log. Such a command may
- * use its arguments, the settings and its keys, but not the host. */
+ * use its arguments, the settings, chance and its keys, but not the host. */
 
 #ifndef COMMAND_LONG_READ_H
 #define COMMAND_LONG_READ_H
@@ -19,7 +19,8 @@ struct long_read;
 struct object;
 
 /* For commands, with all their keys opened, before they read so many rows of so many bytes.
- * true: a worker takes over. The command ends, and what it has replied is dropped. */
+ * true: a worker takes over. The command ends, and what it has replied is dropped; it is told the
+ * same if it asks again. */
 bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes);
 /* The same for rows that are looked up one by one. That is faster in the data loop while its cache
  * holds the whole state. */

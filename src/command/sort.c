@@ -13,6 +13,7 @@
 #include "base/panic.h"
 #include "command/acl_user.h"
 #include "command/list.h"
+#include "command/long_read.h"
 #include "command/room.h"
 #include "command/table.h"
 #include "command/zset.h"
@@ -381,6 +382,12 @@ static void store_result(struct exec *x, const struct sorting *s)
     reply_int64(x, (int64_t)size);
 }
 
+/* A worker does not have the keys that patterns name. */
+static bool is_long(struct exec *x, const struct sorting *s, const struct object *o)
+{
+    return s->by == 0 && s->get_count == 0 && long_read_takes_part(x, o, object_count(o));
+}
+
 static void sort_key(struct exec *x, bool may_store)
 {
     struct sorting s = {0};
@@ -393,8 +400,12 @@ static void sort_key(struct exec *x, bool may_store)
         s.alpha = true;
         s.by = 0;
     }
-    load_elements(x, &s, &o);
+    const bool is_taken = is_long(x, &s, &o);
+    if (!is_taken)
+        load_elements(x, &s, &o);
     object_close(&o);
+    if (is_taken)
+        return;
     if (!s.unsorted && !sort_elements(x, &s))
         return;
     if (s.store > 0)

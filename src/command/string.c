@@ -252,10 +252,10 @@ static void getrange(struct exec *x)
     if (!arg_int64(x, 2, &start) || !arg_int64(x, 3, &end) || !open_key(x, 1, TYPE_STRING, &o))
         return;
     size_t offset, count;
-    if (o.type != TYPE_NONE && range_of(start, end, object_string_size(&o), &offset, &count))
-        reply_bulk(x, object_string_range(&o, offset, count));
-    else
+    if (o.type == TYPE_NONE || !range_of(start, end, object_string_size(&o), &offset, &count))
         reply_bulk(x, BYTES_NONE);
+    else if (!long_read_takes_part(x, &o, count))
+        reply_bulk(x, object_string_range(&o, offset, count));
     object_close(&o);
 }
 

@@ -51,7 +51,7 @@ void kv_close(struct kv *kv);
  * what kv_give_back() drops meanwhile. */
 struct kv *kv_snapshot(struct kv *kv);
 /* The same for a moment, by any thread, one at a time: kv_give_back() waits until that thread has
- * closed it. What it reads stays in the cache of blocks. */
+ * closed it. What it reads stays in the cache of blocks. NULL: kv_give_back() is waiting. */
 struct kv *kv_snapshot_briefly(struct kv *kv);
 
 /* The value replaces what is in *value. NOT_FOUND (and *value empty) when there is no such row. */

@@ -69,12 +69,12 @@ struct kv *rocks_snapshot(struct kv *kv, bool is_brief)
         .iterate = snapshot_iterate,
         .stats = snapshot_stats,
     };
+    if (is_brief && pthread_rwlock_tryrdlock(&rocks_of(kv)->brief_snapshots) != 0)
+        return NULL;
     struct snapshot *s = xmalloc(sizeof(*s));
     s->base.ops = &ops;
     s->of = rocks_of(kv);
     s->is_brief = is_brief;
-    if (is_brief)
-        pthread_rwlock_rdlock(&s->of->brief_snapshots);
     s->at = rocksdb_create_snapshot(s->of->db);
     s->options = rocksdb_readoptions_create();
     rocksdb_readoptions_set_snapshot(s->options, s->at);

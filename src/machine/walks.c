@@ -61,8 +61,9 @@ static bool of_command(struct machine *m, struct request r, bool is_origin,
     } else if (!is_origin) {
         return true;
     }
-    if (command == NULL || !command->walks || keys.count > KEYS_MAX ||
-        missing_is_passed_over(command, &r) || !may_be_cold(m, &r, &keys) || !is_short(&r))
+    if (command == NULL || !command->walks || !command_reads(command, r.args, r.arg_count) ||
+        keys.count > KEYS_MAX || missing_is_passed_over(command, &r) ||
+        !may_be_cold(m, &r, &keys) || !is_short(&r))
         return true;
     struct exec x;
     exec_begin(m, &x, &r);

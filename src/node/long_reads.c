@@ -25,9 +25,7 @@ struct long_job {
 static bool is_wanted(void *context)
 {
     struct long_job *j = context;
-    const struct workers_port *workers = &j->shard->o.workers;
-    const bool node_stops = workers->pause != NULL && !workers->pause(workers->context, 0);
-    return !node_stops && !atomic_load(&j->is_unwanted);
+    return !shard_stops(j->shard) && !atomic_load(&j->is_unwanted);
 }
 
 static void work(struct job *job)

@@ -29,7 +29,9 @@ struct rehearsal_job {
 static void work(struct job *job)
 {
     struct rehearsal_job *j = container_of(job, struct rehearsal_job, job);
-    struct kv *state = kv_snapshot_briefly(j->kv);
+    struct kv *state = shard_stops(j->shard) ? NULL : kv_snapshot_briefly(j->kv);
+    if (state == NULL)
+        return;
     const struct sleep_watch watch = sleep_watch_begin(&j->shard->o);
     rehearsal_run(j->rehearsal, state);
     j->slept_us = sleep_watch_end(&j->shard->o, watch);

@@ -246,6 +246,12 @@ void reads_entry_lost(struct shard *s, struct batch *b);    /* b->due waits in v
 uint64_t reads_due_us(const struct shard *s);
 void reads_free_all(struct shard *s);
 
+/* In a worker: jobs are to end. */
+static inline bool shard_stops(const struct shard *s)
+{
+    return s->o.workers.pause != NULL && !s->o.workers.pause(s->o.workers.context, 0);
+}
+
 /* --- fetch.c ---------------------------------------------------------------------------------- */
 
 /* Over one request or entry: for keys, for elements, for what was too many or has gone again. */

@@ -9,13 +9,17 @@ COUNT = 20000
 FILL = """for i = 1, ARGV[1] do
     redis.call('SET', 'key:' .. i, i) redis.call('HSET', 'hash', i, i) redis.call('RPUSH', 'list', i)
     redis.call('SADD', 'set', 'm' .. i) redis.call('ZADD', 'zset', i / 3, 'm' .. i) redis.call('XADD', 'stream', i .. '-0', 'f', i)
+    redis.call('ARSET', 'array', i * 2, i) redis.call('GEOADD', 'places', i / 1000, i / 2000, i)
 end"""
 CHANGES = ["DEL key:7", "SET new 1", "HDEL hash 5", "HSET hash 6 x", "HEXPIRE hash 1000 FIELDS 1 9", "LTRIM list 1500 -1", "LPUSH list x",
            "SREM set m1", "SADD other m2 x", "ZREMRANGEBYRANK zset 10 1500", "ZADD zset 20 x", "XDEL stream 9", "SETBIT string 9 1"]
 READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 19999", "SMEMBERS set", "SUNION set other none",
          "SDIFF set other", "SINTERCARD 2 set set", "ZREVRANGEBYSCORE zset +inf 1 WITHSCORES", "ZINTER 2 zset set WITHSCORES",
          "XRANGE stream - +", "XINFO STREAM stream FULL COUNT 0", "DUMP zset", "DUMP stream", "GET string", "BITCOUNT string",
-         "SCAN 0 COUNT 30000 TYPE string", "CLUSTERSCAN 0 COUNT 30000", "ZSCAN zset 0 COUNT 30000"]
+         "SCAN 0 COUNT 30000 TYPE string", "CLUSTERSCAN 0 COUNT 30000", "ZSCAN zset 0 COUNT 30000",
+         "XREAD BLOCK 0 STREAMS none stream stream $ 5 19000", "SORT set ALPHA DESC LIMIT 5 9", "BITPOS zeros 1", "GETRANGE string 9 -9",
+         "GEOSEARCH places FROMLONLAT 10 5 BYRADIUS 5000 km ASC COUNT 9", "GEORADIUS places 10 5 5000 km WITHDIST",
+         "ARGETRANGE array 0 50000", "ARSCAN array 0 50000", "AROP array 0 50000 SUM", "ARGREP array - + EXACT 19999"]
 
 
 def worker_ns(node: Node) -> int:
@@ -33,6 +37,7 @@ def filled(cluster: Cluster) -> Node:
     node = cluster.nodes[-1]
     node.call("EVAL", FILL, 0, COUNT)
     node.call("SET", "string", "text" * (2 << 20))
+    node.call("SET", "zeros", bytes(8 << 20) + b"x")
     node.call("SAVE")
     for words in CHANGES:
         node.call(*words.split())
@@ -54,6 +59,10 @@ def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
             client.call(*words)
             assert client.call("EXEC") == [got], words
             assert worker_ns(node) > before, words
+        before = worker_ns(node)
+        draws = [client.call("SRANDMEMBER", "set", 2000) for _ in range(2)]
+        assert worker_ns(node) > before and draws[0] != draws[1]
+        assert len(set(draws[0])) == 2000 and all(client.call("SMISMEMBER", "set", *draws[0]))
         cluster.check_logs()
 
 

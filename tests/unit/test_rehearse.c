@@ -123,6 +123,8 @@ static const char *const walks[] = {
     "zdiff 2 z s",
     "zintercard 2 z s",
     "geosearch z FROMLONLAT 0 0 BYRADIUS 9000 km",
+    "georadius z 0 0 9000 km",
+    "georadiusbymember z m1 9000 km",
     "georadius_ro z 0 0 9000 km",
     "georadiusbymember_ro z m1 9000 km",
     "xrange x 5 9",
@@ -247,6 +249,15 @@ static void a_sorted_set_that_is_a_queue_is_not_rehearsed(void **state)
     sw_clear(&w);
 }
 
+static void a_search_that_stores_is_not_rehearsed(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    assert_int_equal(jobs_of(&w, "georadius z 0 0 1 km STORE packed", ":0\r\n"), 0);
+    sw_clear(&w);
+}
+
 static void who_waits_for_new_entries_begins_at_once(void **state)
 {
     (void)state;
@@ -357,6 +368,7 @@ int main(void)
         cmocka_unit_test(a_rehearsal_may_find_another_key_or_none),
         cmocka_unit_test(what_memory_has_is_not_rehearsed),
         cmocka_unit_test(a_sorted_set_that_is_a_queue_is_not_rehearsed),
+        cmocka_unit_test(a_search_that_stores_is_not_rehearsed),
         cmocka_unit_test(who_waits_for_new_entries_begins_at_once),
         cmocka_unit_test(the_walks_of_a_pipeline_are_rehearsed_side_by_side),
         cmocka_unit_test(in_the_log_each_node_rehearses_writes_and_the_origin_reads),
