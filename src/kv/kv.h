@@ -47,7 +47,7 @@ enum status kv_open(struct disk *d, const struct kv_options *options, struct kv 
 /* No iterator may be left. NULL is fine. */
 void kv_close(struct kv *kv);
 
-/* The rows as they are now, for kv_get(), iterators and kv_stats(). Close it before kv. It loses
+/* The rows as they are now, for kv_get() and iterators. Close it before kv. It loses
  * what kv_give_back() drops meanwhile. */
 struct kv *kv_snapshot(struct kv *kv);
 /* The same for a moment, by any thread, one at a time: kv_give_back() waits until that thread has

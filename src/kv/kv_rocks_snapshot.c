@@ -40,11 +40,6 @@ static struct kv_iterator *snapshot_iterate(struct kv *kv, struct kv_range range
     return rocks_iterate_at(s->of, s->at, range, once || !s->is_brief);
 }
 
-static void snapshot_stats(struct kv *kv, struct kv_stats *stats, struct buf *text)
-{
-    kv_stats(&snapshot_of(kv)->of->base, stats, text);
-}
-
 /* By default a writer would wait for as long as readers overlap. */
 void rocks_snapshots_init(struct kv_rocks *k)
 {
@@ -67,7 +62,6 @@ struct kv *rocks_snapshot(struct kv *kv, bool is_brief)
         .close = snapshot_close,
         .get = snapshot_get,
         .iterate = snapshot_iterate,
-        .stats = snapshot_stats,
     };
     if (is_brief && pthread_rwlock_tryrdlock(&rocks_of(kv)->brief_snapshots) != 0)
         return NULL;

@@ -17,6 +17,7 @@
 
 #include "base/encode.h"
 #include "base/panic.h"
+#include "keyspace/expire.h"
 #include "node/lease.h"
 #include "node/wire.h"
 
@@ -204,8 +205,7 @@ static struct bytes names_that_fit(const struct buf *names)
     reader_init(&reader, buf_bytes(names));
     size_t size = 0;
     while (reader_left(&reader) > 0) {
-        reader_be32(&reader);
-        reader_bytes(&reader, reader_be32(&reader));
+        expire_read_name(&reader);
         const size_t end = names->size - reader_left(&reader);
         if (reader.failed || end > NAMES_BYTES_MAX)
             break;

@@ -64,14 +64,14 @@ static bool is_due(const struct shard *s)
            (s->o.always_fetch || all->sleeps.is_slow || s->now_us >= all->probe_us);
 }
 
-struct search {
+struct walk_search {
     struct shard *shard;
     struct awaited awaited;
 };
 
 static bool begin(void *context, struct rehearsal *rehearsal)
 {
-    const struct search *search = context;
+    const struct walk_search *search = context;
     struct shard *s = search->shard;
     struct rehearsal_job *j = xmalloc(sizeof(*j));
     *j = (struct rehearsal_job){.job = {.work = work, .done = done},
@@ -93,7 +93,7 @@ void rehearse_read(struct shard *s, const struct request *r, struct record *reco
 {
     if (record->rehearsal != 0 || !is_due(s))
         return;
-    struct search search = {s, {&reads->missing_rows, reads}};
+    struct walk_search search = {s, {&reads->missing_rows, reads}};
     const uint64_t begun = s->rehearsals.begun;
     const uint32_t number = (uint32_t)(begun % UINT32_MAX) + 1;
     machine_tell_walks(s->machine, r, &(struct cold_walks){begin, &search, number});
@@ -105,7 +105,7 @@ void rehearse_entry(struct shard *s, struct committed *entry)
 {
     if (entry->is_rehearsed || !is_due(s))
         return;
-    struct search search = {s, {.rows = &entry->missing_rows}};
+    struct walk_search search = {s, {.rows = &entry->missing_rows}};
     entry->is_rehearsed = true;
     machine_tell_entry_walks(s->machine, block_bytes(entry->block),
                              &(struct cold_walks){.take = begin, .context = &search});

@@ -21,13 +21,7 @@ static inline void turns(struct sw_world *w)
 {
     for (int i = 0; i < 10; i++) {
         w->now_us += 1000;
-        sw_turn(w);
-        sw_receive(w, 100);
-        sw_append(w, 100);
-        sw_commit(w, w->log_count);
-        sw_mail(w, 100);
-        while (w->read_count > 0)
-            sw_answer(w, SW_OK);
+        sw_round(w);
     }
 }
 
@@ -53,6 +47,24 @@ static inline void write_now(struct sw_world *w, const char *text)
     sw_write(w, NULL, text);
     sw_settle(w);
     w->holds_fetches = true;
+}
+
+static bool reads_sleep;
+
+static inline uint64_t thread_sleeps(void)
+{
+    static uint64_t count;
+    return count += reads_sleep;
+}
+
+/* The shard goes by what it measures: each read takes so long, asleep if reads_sleep. */
+static inline void measure_reads(struct sw_world *w, uint64_t read_us)
+{
+    w->options.always_fetch = false;
+    w->options.thread_sleeps = thread_sleeps;
+    sw_crash(w, KV_MEM_POWER_LOSS);
+    sw_settle(w);
+    w->look_us = read_us;
 }
 
 #endif

@@ -460,6 +460,17 @@ void sw_answer(struct sw_world *w, enum sw_answer answer)
     memmove(w->reads, w->reads + 1, w->read_count * sizeof(*w->reads));
 }
 
+void sw_round(struct sw_world *w)
+{
+    sw_turn(w);
+    sw_receive(w, 100);
+    sw_append(w, 100);
+    sw_commit(w, w->log_count);
+    sw_mail(w, 100);
+    for (uint32_t i = w->read_count; i > 0; i--)
+        sw_answer(w, SW_OK);
+}
+
 void sw_settle(struct sw_world *w)
 {
     if (w->leader == 0)
@@ -470,13 +481,7 @@ void sw_settle(struct sw_world *w)
         shard_status(w->shard, &before);
         w->now_us += 1000;
         w->wall_ms += 1;
-        sw_turn(w);
-        sw_receive(w, 100);
-        sw_append(w, 100);
-        sw_commit(w, w->log_count);
-        sw_mail(w, 100);
-        for (uint32_t i = w->read_count; i > 0; i--)
-            sw_answer(w, SW_OK);
+        sw_round(w);
         sw_work(w);
         shard_status(w->shard, &after);
         if (after.requests_in_flight > 0 || after.applied_index != before.applied_index ||

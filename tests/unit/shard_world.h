@@ -93,6 +93,7 @@ void sw_mail(struct sw_world *w, uint32_t max);          /* status, committed en
 void sw_mail_again(struct sw_world *w, uint64_t index);  /* copies, from index on */
 enum sw_answer { SW_OK, SW_REFUSED, SW_LOST };
 void sw_answer(struct sw_world *w, enum sw_answer answer); /* the oldest read round */
+void sw_round(struct sw_world *w); /* a turn, and all of the above: no job is done */
 void sw_work(struct sw_world *w);                        /* a step of the worker */
 
 void sw_fetch(struct sw_world *w, uint32_t n);           /* the n-th row is read, from 0 */

@@ -392,14 +392,6 @@ static void the_rows_of_evictions_and_of_a_source_are_fetched(void **state)
     end(&w, NULL, 0);
 }
 
-static bool reads_sleep;
-
-static uint64_t thread_sleeps(void)
-{
-    static uint64_t count;
-    return count += reads_sleep;
-}
-
 /* How many of the rows of the last of many entries went to threads. */
 static uint32_t fetched_in_the_end(struct sw_world *w)
 {
@@ -424,11 +416,7 @@ static void threads_read_only_while_reads_sleep(void **state)
     (void)state;
     struct sw_world w;
     begin(&w);
-    w.options.always_fetch = false;
-    w.options.thread_sleeps = thread_sleeps;
-    sw_crash(&w, KV_MEM_POWER_LOSS);
-    sw_settle(&w);
-    w.look_us = 100;
+    measure_reads(&w, 100);
     assert_int_equal(fetched_in_the_end(&w), 0);
     reads_sleep = true;
     assert_int_equal(fetched_in_the_end(&w), 10);

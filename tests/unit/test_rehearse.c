@@ -315,14 +315,6 @@ static void in_the_log_each_node_rehearses_writes_and_the_origin_reads(void **st
     sw_clear(&w);
 }
 
-static bool walks_sleep;
-
-static uint64_t thread_sleeps(void)
-{
-    static uint64_t count;
-    return count += walks_sleep;
-}
-
 /* How many of ten walks at once are rehearsed, after many such rounds. */
 static uint32_t rehearsed_in_the_end(struct sw_world *w)
 {
@@ -347,15 +339,11 @@ static void all_walks_are_rehearsed_only_while_walks_sleep(void **state)
     (void)state;
     struct sw_world w;
     begin(&w);
-    w.options.always_fetch = false;
-    w.options.thread_sleeps = thread_sleeps;
-    sw_crash(&w, KV_MEM_POWER_LOSS);
-    sw_settle(&w);
-    w.look_us = 200; /* each takes so long */
+    measure_reads(&w, 200);
     assert_int_equal(rehearsed_in_the_end(&w), 1);
-    walks_sleep = true;
+    reads_sleep = true;
     assert_int_equal(rehearsed_in_the_end(&w), 10);
-    walks_sleep = false;
+    reads_sleep = false;
     assert_int_equal(rehearsed_in_the_end(&w), 1);
     sw_clear(&w);
 }
