@@ -78,6 +78,26 @@ class Load:
         return False
 
 
+def digests_of_data(cluster):
+    """DEBUG DIGEST of each node, of one moment. Keys go on expiring after the last write: the first node is
+    asked again after the others, and if it has changed meanwhile all are asked anew."""
+    for _ in range(20):
+        data = [node.call("DEBUG", "DIGEST") for node in cluster.nodes]
+        if cluster.nodes[0].call("DEBUG", "DIGEST") == data[0]:
+            return data
+    raise AssertionError("the data does not come to rest")
+
+
+def keys_that_differ(cluster):
+    """{the beginning of a name: value and deadline on each node}"""
+    differing = {}
+    for key in {key for node in cluster.nodes for key in node.call("KEYS", "*")}:
+        states = [(node.call("DEBUG", "DIGEST-VALUE", key), node.call("PEXPIRETIME", key)) for node in cluster.nodes]
+        if any(state != states[0] for state in states):
+            differing[key[:40]] = states
+    return differing
+
+
 def all_types_at_once_while_nodes_are_killed():
     seed = fresh_seed()
     chance = random.Random(seed)
@@ -99,8 +119,8 @@ def all_types_at_once_while_nodes_are_killed():
             time.sleep(1)
         cluster.wait_writable()
         cluster.check_equal()
-        data = [node.call("DEBUG", "DIGEST") for node in cluster.nodes]
-        assert data[0] == data[1] == data[2], data
+        data = digests_of_data(cluster)
+        assert data[0] == data[1] == data[2], (data, keys_that_differ(cluster))
         cluster.check_logs()
         assert load.done > 1000, "only %d commands" % load.done
         print("   ", load.done, "commands, errors", dict(sorted(load.errors.items())), "seed", seed)
