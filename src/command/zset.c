@@ -335,7 +335,7 @@ static void take_members(struct exec *x, struct object *zset, enum direction dir
     while (zset_walk_next(&w)) {
         zset_reply_pair(x, w.member, w.score, nested);
         if (!is_all)
-            object_del(zset, SPACE_MEMBER, w.member);
+            object_del_scored(zset, w.subkey);
     }
     zset_walk_end(&w);
     if (is_all)

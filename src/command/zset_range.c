@@ -504,8 +504,8 @@ static void zlexcount(struct exec *x)
 /* For a deletion, which looks for both of a member's rows. */
 static bool add_to_run(struct object_run *run, const struct zset_walk *w)
 {
-    object_ask(w->zset, SPACE_SCORE, w->subkey);
-    return object_run_add(run, w->zset, SPACE_MEMBER, w->member);
+    object_ask(w->zset, SPACE_MEMBER, w->member);
+    return object_run_add(run, w->zset, SPACE_SCORE, w->subkey);
 }
 
 static void delete_range(struct object *zset, const struct zset_range *range)
@@ -518,7 +518,7 @@ static void delete_range(struct object *zset, const struct zset_range *range)
         while (zset_walk_next(&w) && add_to_run(&run, &w))
             ;
         for (uint32_t i = 0; i < run.count; i++)
-            object_del(zset, SPACE_MEMBER, object_run_at(&run, i));
+            object_del_scored(zset, object_run_at(&run, i));
     } while (run.count == OBJECT_RUN_MAX);
     object_run_clear(&run);
     zset_walk_end(&w);

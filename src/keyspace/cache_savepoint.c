@@ -69,6 +69,12 @@ void savepoint_note_row(struct cache *c, struct bytes key, size_t value_size)
     note_made(c, key.size + value_size + old_size, 0);
 }
 
+void cache_know(struct cache *c, struct bytes key, struct bytes value)
+{
+    if (c->savepoint_epoch != 0)
+        cache_take(c, key, &value, cache_store_version(c));
+}
+
 void savepoint_note_range(struct cache *c, uint64_t epoch)
 {
     c->has_tentative_ranges = true;

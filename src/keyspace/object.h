@@ -155,6 +155,8 @@ bool object_get(struct object *o, uint8_t space, struct bytes subkey, struct byt
 bool object_put(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
 void object_put_new(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
 bool object_del(struct object *o, uint8_t space, struct bytes subkey); /* true = it was there */
+/* A zset's member by the subkey that a walk of SPACE_SCORE gave: its row is not read. */
+void object_del_scored(struct object *zset, struct bytes scored);
 void object_ask(struct object *o, uint8_t space, struct bytes subkey); /* as keyspace_ask() */
 uint64_t object_count(const struct object *o);
 static inline bool object_is_packed(const struct object *o) { return o->version == 0; }

@@ -94,6 +94,17 @@ bool object_del(struct object *o, uint8_t space, struct bytes subkey)
     return packed_del(o, space, subkey);
 }
 
+void object_del_scored(struct object *zset, struct bytes scored)
+{
+    CHECK(zset->type == TYPE_ZSET);
+    if (object_is_packed(zset)) {
+        object_del(zset, SPACE_MEMBER, bytes_from(scored, SCORE_SIZE));
+        return;
+    }
+    zset->keyspace->touched++;
+    rows_del_scored(zset, scored);
+}
+
 static void cursor_init(struct object *o, struct object_cursor *cursor, uint8_t space,
                         enum direction direction)
 {

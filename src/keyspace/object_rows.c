@@ -208,18 +208,37 @@ void rows_put_new(struct object *o, uint8_t space, struct bytes subkey, struct b
     put_row(o, space, subkey, value, NULL);
 }
 
+/* value: that of the row, which is there. */
+static void del_row(struct object *o, uint8_t space, struct bytes subkey, struct bytes value)
+{
+    o->dirty = true;
+    o->items_bytes -= subkey.size + value.size + ROW_OVERHEAD_LOGICAL;
+    o->count -= space_is_counted(space);
+    if (following(o, space) != 0)
+        follow(o, following(o, space), value, subkey, false);
+    keyspace_row_del(o->keyspace, row_key(o, space, subkey));
+}
+
 bool rows_del(struct object *o, uint8_t space, struct bytes subkey)
 {
     struct bytes old;
-    if (!rows_get(o, space, subkey, &old))
-        return false;
-    o->dirty = true;
-    o->items_bytes -= subkey.size + old.size + ROW_OVERHEAD_LOGICAL;
-    o->count -= space_is_counted(space);
-    if (following(o, space) != 0)
-        follow(o, following(o, space), old, subkey, false);
-    keyspace_row_del(o->keyspace, row_key(o, space, subkey));
-    return true;
+    const bool is_there = rows_get(o, space, subkey, &old);
+    if (is_there)
+        del_row(o, space, subkey, old);
+    return is_there;
+}
+
+struct bytes rows_know_member(struct object *zset, struct bytes scored)
+{
+    const struct bytes member = bytes_from(scored, SCORE_SIZE);
+    cache_know(zset->keyspace->cache, row_key(zset, SPACE_MEMBER, member),
+               bytes_of(scored.data, SCORE_SIZE));
+    return member;
+}
+
+void rows_del_scored(struct object *zset, struct bytes scored)
+{
+    del_row(zset, SPACE_MEMBER, rows_know_member(zset, scored), bytes_of(scored.data, SCORE_SIZE));
 }
 
 void rows_spill(struct object *o)

@@ -58,7 +58,7 @@ void object_del_ranks(struct object *zset, uint64_t rank, uint64_t count)
         if (i == 0)
             buf_append_bytes(&first, scores.last);
         scores.bytes += scores.last.size; /* as many as the member's row counts for */
-        if (!object_run_add(&run, zset, SPACE_MEMBER, bytes_from(scores.last, SCORE_SIZE)))
+        if (!object_run_add(&run, zset, SPACE_MEMBER, rows_know_member(zset, scores.last)))
             delete_members(zset, &run);
     }
     delete_members(zset, &run);

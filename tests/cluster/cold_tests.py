@@ -5,7 +5,7 @@ import os
 import random
 from typing import Callable, Iterator
 
-from avow import Client, Cluster, Node, Skipped
+from avow import Client, Cluster, Node, ReplyError, Skipped
 from shim import DELAY, READ, BadDisk
 from snapshot_tests import wait_for
 
@@ -163,4 +163,28 @@ def walks_in_large_objects_are_rehearsed_by_the_readers() -> None:
             is_fetched(node, name, functools.partial(walk, name))
 
 
-TESTS = [the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_are_rehearsed_by_the_readers]
+def members_that_are_popped_are_not_looked_up() -> None:
+    """Their rows lie by hash, a block each; those of their scores lie together."""
+    with slow_node(fill_large) as node:
+        client = Client(node.address)
+        client.call("ZRANGE", "zset", 1000, 1000)
+        remove = "redis.call('ZREMRANGEBYSCORE', KEYS[1], ARGV[1], ARGV[2])"
+        for count, words in ((ASKED, ["ZPOPMIN", "zset", ASKED]), (ASKED, ["ZREMRANGEBYSCORE", "zset", 5000, 5000 + ASKED - 1]),
+                             (2000, ["EVAL", remove, 1, "zset", 8000, 9999])):
+            before = bytes_read(node)[1]
+            client.call(*words)
+            read = bytes_read(node)[1] - before
+            assert read < 4 * count * LARGE_BYTES, "%s read %d bytes" % (words[0], read)
+        client.call("CONFIG", "SET", "script-instructions-max", 100000)
+        try:
+            client.call("EVAL", remove + "; while true do end", 1, "zset", 12000, 12000 + ASKED)
+            raise AssertionError("the script ended")
+        except ReplyError as error:
+            assert "instructions" in str(error), error
+        assert client.call("ZCARD", "zset") == LARGE - 2 * ASKED - 2000
+        members = [value(i, LARGE_BYTES) for i in (ASKED - 1, ASKED, 5000, 9999, 10000, 12001)]
+        assert client.call("ZMSCORE", "zset", *members) == [None, b"%d" % ASKED, None, None, b"10000", b"12001"]
+
+
+TESTS = [the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_are_rehearsed_by_the_readers,
+         members_that_are_popped_are_not_looked_up]
