@@ -140,7 +140,8 @@ struct command {
     bool walks;                /* it reads rows that it does not name, and may be rehearsed
                                   (rehearsal.h) as a read: no host, memory within its room */
     const char *reads_like;    /* a write that reads such rows: what is rehearsed in its stead, with
-                                  $1 to $9 for its arguments. NULL: nothing */
+                                  $1 to $9 for its arguments, $2+ for all from one on. NULL: none */
+    bool reads_much;           /* they may be many: that is done before it goes into the log */
     const char *group;         /* "string", "generic", "connection" ... */
     const char *since, *complexity, *summary;
     const char *tips;          /* apart by spaces; NULL: none */

@@ -360,6 +360,7 @@ const struct command zset_combine_commands[] = {
      .summary = "The members of the first sorted set that no other has."},
     {.name = "zdiffstore", .run = zdiffstore, .arity = -4, .flags = CMD_WRITE | CMD_DENY_OOM |
          CMD_MOVABLE_KEYS,
+     .reads_like = "zdiff $2+", .reads_much = true,
      .keys = {KEY(1, KEY_OW | KEY_UPDATE), KEY_COUNTED(2, KEY_RO | KEY_ACCESS)},
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "6.2.0",
          .complexity = "O(L + (N-K)log(N))",
@@ -377,6 +378,7 @@ const struct command zset_combine_commands[] = {
      .summary = "How many members all sorted sets have in common."},
     {.name = "zinterstore", .run = zinterstore, .arity = -4, .flags = CMD_WRITE | CMD_DENY_OOM |
          CMD_MOVABLE_KEYS,
+     .reads_like = "zinter $2+", .reads_much = true,
      .keys = {KEY(1, KEY_OW | KEY_UPDATE), KEY_COUNTED(2, KEY_RO | KEY_ACCESS)},
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "2.0.0", .complexity = "O(N*K)",
      .makes_much = 1,

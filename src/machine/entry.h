@@ -113,7 +113,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 /* What all members can do, agreed upon in CONFIG entries (ARCHITECTURE §5 rule 7): whatever an
  * older build would do otherwise, or not at all, is done from a higher level on. */
 #define FEATURE_LEVEL_FIRST 1
-#define FEATURE_LEVEL_MAX 8 /* of this build; docs/FEATURE-LEVELS.md lists what each brought */
+#define FEATURE_LEVEL_MAX 9 /* of this build; docs/FEATURE-LEVELS.md lists what each brought */
 #define FEATURE_LEVEL_WAITERS_ASKED 2
 #define FEATURE_LEVEL_SHORT_ROWS 3
 #define FEATURE_LEVEL_LIBRARIES_SHOWN 4 /* pairs() of a script goes over string, redis ... */
@@ -131,6 +131,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_SCRIPTS_WAIT 7 /* WAIT and WAITAOF answer in every script */
 #define FEATURE_LEVEL_REDIS_8 7 /* redis_version is 8.8.0 */
 #define FEATURE_LEVEL_SPANS 8 /* many elements are deleted as a range: keyspace/object_span.h */
+#define FEATURE_LEVEL_PREPARE 9 /* nodes tell each other of large writes: node/prepare.c */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 
 /* In the payload of a CONFIG entry, of any format: also one that this build cannot read further.

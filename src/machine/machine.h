@@ -116,7 +116,10 @@ struct cold_walks {
     bool (*take)(void *context, struct rehearsal *r); /* false: no more */
     void *context;
     uint32_t number; /* a read with the same one draws the same elements */
+    bool of_large_writes; /* those with machine_reads_much() alone; false: all others */
 };
+/* A write that may walk over many rows. command may be NULL. */
+bool machine_reads_much(const struct command *command);
 void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks);
 void machine_tell_entry_walks(struct machine *m, struct bytes payload,
                               const struct cold_walks *walks);

@@ -114,7 +114,7 @@ const struct command *ahead_keys(struct machine *m, const struct request *r, str
 struct element_names ahead_elements(const struct command *command, const struct request *r);
 static inline bool ahead_walks(const struct command *command)
 {
-    return command->walks || command->reads_like != NULL;
+    return command->walks || (command->reads_like != NULL && !command->reads_much);
 }
 /* machine_tell_missing() of a REQ_COMMAND; the arena stays as it is. Returns ahead_walks(). */
 bool missing_of_command(struct machine *m, const struct request *r,

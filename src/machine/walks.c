@@ -9,11 +9,16 @@
 /* A rehearsal copies the arguments, and reads each key from the store, also one in memory. */
 #define KEYS_MAX 16
 #define ARGS_BYTES_MAX ((size_t)16 << 10)
-#define LIKE_ARGS_MAX 4
+#define LIKE_WORDS_MAX 4
 
 uint64_t walks_seed(const struct machine *m, uint32_t rehearsal)
 {
     return m->options.local_seed + rehearsal;
+}
+
+bool machine_reads_much(const struct command *command)
+{
+    return command != NULL && command->reads_much;
 }
 
 static bool may_be_cold(struct machine *m, const struct request *r, const struct key_list *keys)
@@ -37,13 +42,20 @@ static bool is_short(const struct request *r)
 /* The read that comes to the same rows as the write r. */
 static struct request read_like(struct machine *m, const struct request *r, const char *pattern)
 {
-    struct bytes *args = arena_alloc(&m->arena, LIKE_ARGS_MAX * sizeof(*args));
+    const uint32_t room = LIKE_WORDS_MAX + r->arg_count;
+    struct bytes *args = arena_alloc(&m->arena, room * sizeof(*args));
     struct request read = {.kind = REQ_COMMAND, .db = r->db, .args = args};
     for (const char *word = pattern; *word != '\0'; word += *word == ' ') {
         const size_t size = strcspn(word, " ");
-        CHECK(read.arg_count < LIKE_ARGS_MAX);
-        CHECK(word[0] != '$' || (uint32_t)(word[1] - '0') < r->arg_count);
-        args[read.arg_count++] = word[0] == '$' ? r->args[word[1] - '0'] : bytes_of(word, size);
+        CHECK(read.arg_count < LIKE_WORDS_MAX);
+        if (word[0] == '$') {
+            const uint32_t first = (uint32_t)(word[1] - '0');
+            CHECK(first < r->arg_count);
+            for (uint32_t i = first; i < (word[2] == '+' ? r->arg_count : first + 1); i++)
+                args[read.arg_count++] = r->args[i];
+        } else {
+            args[read.arg_count++] = bytes_of(word, size);
+        }
         word += size;
     }
     return read;
@@ -55,6 +67,8 @@ static bool of_command(struct machine *m, struct request r, bool is_origin,
 {
     struct key_list keys;
     const struct command *command = command_at_level(ahead_keys(m, &r, &keys), m->level);
+    if (machine_reads_much(command) != walks->of_large_writes)
+        return true;
     if (command != NULL && command->reads_like != NULL) {
         r = read_like(m, &r, command->reads_like);
         command = ahead_keys(m, &r, &keys);

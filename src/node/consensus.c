@@ -95,6 +95,9 @@ static void take_mail(struct consensus *c, struct consensus_mail *mail)
     case MAIL_RELAY_TAKEN:
         c->relay_taken = mail->id;
         return;
+    case MAIL_PREPARE:
+        relay_send_prepare(c, mail->block);
+        return;
     case MAIL_LISTEN:
         c->listens = mail->ok;
         return;

@@ -156,6 +156,8 @@ bool deliver_flush(struct consensus *c, raft_index index); /* is it durable? els
 /* relay_peers.c */
 void relay_send(struct consensus *c, const struct consensus_mail *mail);
 void relay_receive(struct consensus *c, raft_node from, const struct wire_relay *relay);
+void relay_send_prepare(struct consensus *c, struct block *request); /* takes the reference */
+void relay_receive_prepare(struct consensus *c, struct bytes request);
 void relay_peer(struct consensus *c, struct peer *p, bool is_up); /* of the data connection */
 void relay_forget(struct consensus *c, raft_node node);
 void relay_turn(struct consensus *c);

@@ -5,7 +5,7 @@
  *
  * Entries have threads of their own: apply stands in no line behind reads. The rows of a write of
  * this node's clients are fetched early, while it is replicated; its entry takes over what is
- * still under way.
+ * still under way. Large writes wait for theirs before they go there (prepare.c).
  *
  * A row that did not come, or has gone again, is read by the command itself, as ever: nothing is
  * decided here but how long the loop waits.
@@ -28,7 +28,6 @@
 #define ROWS_FIRST 256    /* of one request or entry at once; four times as many with each pass */
 #define EXPIRY_ROWS 128   /* of one request of the expiry timer: all wait for them, some 5 ms */
 #define FEW_ARGS 3        /* a key and an element */
-#define MANY_ARGS 64      /* such a request finds out itself whether reads are slow */
 #define IDLE_MAX 256      /* struct fetch that are kept for later */
 #define EARLY_WRITES 256  /* that are looked at early, behind the last one that lacked a row */
 #define VALUE_KEPT_BYTES ((size_t)16 << 10)
@@ -141,9 +140,14 @@ static void take(struct shard *s, struct bytes key, const struct buf *value, enu
         cache_take(s->cache, key, status == STATUS_OK ? &found : NULL, store_version);
 }
 
+static bool is_for_entry(struct awaited awaited)
+{
+    return awaited.reads == NULL && !awaited.is_ahead;
+}
+
 void fetch_submit(struct shard *s, struct awaited awaited, struct job *job)
 {
-    const enum worker worker = awaited.reads == NULL ? WORKER_ENTRY : WORKER_READ;
+    const enum worker worker = is_for_entry(awaited) ? WORKER_ENTRY : WORKER_READ;
     s->o.workers.submit(s->o.workers.context, worker, job);
 }
 
@@ -165,6 +169,7 @@ static void done(struct job *job)
     take(s, buf_bytes(&f->key), &f->value, f->status, f->store_version);
     if (f->early != NULL)
         *f->early = NULL;
+    s->fetches.entry_rows_done += is_for_entry(f->awaited);
     fetch_arrived(s, f->awaited);
     become_idle(&s->fetches, f);
 }
@@ -215,6 +220,7 @@ static void begin(const struct search *search, struct bytes key, struct fetch **
     buf_reset(&f->key);
     buf_append_bytes(&f->key, key);
     f->awaited = search->awaited;
+    all->entry_rows += is_for_entry(f->awaited);
     f->early = early;
     if (early != NULL)
         *early = f;
@@ -276,11 +282,17 @@ static bool is_due(struct shard *s, const struct search *search)
 
 void fetch_for_read(struct shard *s, const struct request *r, struct batch *reads)
 {
-    struct search search = {.shard = s, .awaited = {&reads->missing_rows, reads},
+    struct search search = {.shard = s, .awaited = {&reads->missing_rows, .reads = reads},
                             .pass = reads->tries,
                             .is_lone = s->pool.requests <= 1 && r->arg_count <= FEW_ARGS};
-    if (fetch_may_begin(s) && (r->arg_count >= MANY_ARGS || is_due(s, &search)))
+    if (fetch_may_begin(s) && (r->arg_count >= FETCH_MANY_ARGS || is_due(s, &search)))
         machine_tell_missing(s->machine, r, &(struct missing_rows){fetch_row, &search});
+}
+
+static void fetch_early(struct shard *s, const struct request *r)
+{
+    machine_tell_missing(s->machine, r,
+                         &(struct missing_rows){fetch_row, &(struct search){.shard = s}});
 }
 
 void fetch_for_write(struct shard *s, const struct request *r)
@@ -288,9 +300,27 @@ void fetch_for_write(struct shard *s, const struct request *r)
     struct fetches *all = &s->fetches;
     const bool is_likely = all->early_writes > 0 && uses_threads(s, false);
     all->early_writes -= is_likely;
-    if ((is_likely || r->arg_count >= MANY_ARGS) && fetch_may_begin(s))
-        machine_tell_missing(s->machine, r,
-                             &(struct missing_rows){fetch_row, &(struct search){.shard = s}});
+    if (is_likely && r->arg_count < FETCH_MANY_ARGS && fetch_may_begin(s))
+        fetch_early(s, r);
+}
+
+void fetch_sample(struct shard *s, const struct request *r)
+{
+    if (s->fetches.early_writes == 0 || !uses_threads(s, false))
+        fetch_early(s, r);
+}
+
+bool fetch_if_quick(struct shard *s, struct bytes key)
+{
+    if (uses_threads(s, false))
+        return false;
+    read_here(s, key);
+    return true;
+}
+
+void fetch_ahead(struct shard *s, struct bytes key, struct awaited awaited)
+{
+    begin(&(struct search){.shard = s, .awaited = awaited}, key, NULL);
 }
 
 uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit)

@@ -32,7 +32,8 @@ enum consensus_mail_kind {
     MAIL_PERSISTED, /* from the log writer: .id */
     MAIL_RELAY,     /* .block (bytes for other data halves), .index: their stamp, .node: to whom,
                        0 = to all that are connected (relay.c) */
-    MAIL_RELAY_TAKEN, /* .id: bytes of MAIL_RELAYED taken out of the mailbox so far */
+    MAIL_RELAY_TAKEN, /* .id: bytes of MAIL_RELAYED and _TO_PREPARE taken out of the mailbox */
+    MAIL_PREPARE,   /* .block: a write that is about to come, for all others (prepare.c) */
     MAIL_LISTEN,    /* .ok: clients here wait for what others write, or do not any more */
     MAIL_ADMIN,     /* .admin: carry out, send back */
     MAIL_STOP,      /* hand over leadership, then answer MAIL_STOPPED */
@@ -58,6 +59,7 @@ enum shard_mail_kind {
     MAIL_SILENT,    /* .node: we lead, and it seems to be dead */
     MAIL_RELAYED,   /* of a MAIL_RELAY of another node: .node .boot .stream .sequence .index (stamp)
                        .block */
+    MAIL_TO_PREPARE, /* .block of a MAIL_PREPARE of another node */
     MAIL_PEER,      /* .node .ok: the data connection to it stands (anew), or is gone */
     MAIL_ADMIN_DONE,
     MAIL_STOPPED,

@@ -538,6 +538,7 @@ static void receive_frame(struct consensus *c, raft_node from, struct bytes byte
     case WIRE_RELAY: relay_receive(c, from, &f->relay); return;
     case WIRE_COMMIT_WANTED: want_commit(c, from); return;
     case WIRE_LIFE: lives_receive(c, from, f->life); return;
+    case WIRE_PREPARE: relay_receive_prepare(c, f->prepare); return;
     case WIRE_TYPE_END: return;
     }
 }

@@ -93,10 +93,10 @@ void rehearse_read(struct shard *s, const struct request *r, struct record *reco
 {
     if (record->rehearsal != 0 || !is_due(s))
         return;
-    struct walk_search search = {s, {&reads->missing_rows, reads}};
+    struct walk_search search = {s, {&reads->missing_rows, .reads = reads}};
     const uint64_t begun = s->rehearsals.begun;
     const uint32_t number = (uint32_t)(begun % UINT32_MAX) + 1;
-    machine_tell_walks(s->machine, r, &(struct cold_walks){begin, &search, number});
+    machine_tell_walks(s->machine, r, &(struct cold_walks){begin, &search, .number = number});
     if (s->rehearsals.begun != begun)
         record->rehearsal = number;
 }
@@ -109,6 +109,14 @@ void rehearse_entry(struct shard *s, struct committed *entry)
     entry->is_rehearsed = true;
     machine_tell_entry_walks(s->machine, block_bytes(entry->block),
                              &(struct cold_walks){.take = begin, .context = &search});
+}
+
+void rehearse_write(struct shard *s, const struct request *r, struct awaited awaited)
+{
+    struct walk_search search = {s, awaited};
+    if (is_due(s))
+        machine_tell_walks(s->machine, r,
+                           &(struct cold_walks){begin, &search, .of_large_writes = true});
 }
 
 void rehearse_free_all(struct shard *s)

@@ -1,6 +1,7 @@
 /* relay_peers.c -- bytes between the data halves of nodes, over the peers' data connections.
  *
  *   shard -- MAIL_RELAY --> relay_send -- WIRE_RELAY --> relay_receive -- MAIL_RELAYED --> shard
+ *   shard -- MAIL_PREPARE -----------> -- WIRE_PREPARE -------------> -- MAIL_TO_PREPARE --> shard
  *
  * At most once, and never waited for: what finds no connection or no room is gone. Frames of a
  * connection are numbered from 1, so that the receiver sees when some were lost. That a connection
@@ -68,6 +69,30 @@ void relay_receive(struct consensus *c, raft_node from, const struct wire_relay 
     }
     c->relay_mailed += size;
     c->relay_stamp = MAX(c->relay_stamp, relay->stamp);
+}
+
+void relay_send_prepare(struct consensus *c, struct block *request)
+{
+    buf_reset(&c->out);
+    wire_encode_prepare(&c->out);
+    const struct bytes parts[] = {buf_bytes(&c->out), block_bytes(request)};
+    for (size_t i = 0; i < PEERS_MAX; i++)
+        if (c->peers[i].node != 0 && c->peers[i].up[CHANNEL_DATA])
+            peers_send_frame(c, c->peers[i].node, CHANNEL_DATA, parts, ARRAY_COUNT(parts));
+    block_unref(request);
+}
+
+/* Nobody misses it: it leaves most of the room to messages. */
+void relay_receive_prepare(struct consensus *c, struct bytes request)
+{
+    if (c->relay_mailed + request.size > c->relay_taken + RELAY_BYTES_MAX / 4 ||
+        mailbox_room(c->o.outbox) <= MAIL_ROOM_KEPT)
+        return;
+    const struct shard_mail mail = {.kind = MAIL_TO_PREPARE, .block = block_new(request)};
+    if (mailbox_send(c->o.outbox, &mail))
+        c->relay_mailed += request.size;
+    else
+        block_unref(mail.block);
 }
 
 void relay_peer(struct consensus *c, struct peer *p, bool is_up)

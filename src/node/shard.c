@@ -46,6 +46,7 @@ static struct shard *shard_new(const struct shard_options *options)
     queue_init(&s->cold_ready);
     queue_init(&s->long_reads);
     queue_init(&s->rehearsals.busy);
+    queue_init(&s->preparations.all);
     fetch_open(s);
     queue_init(&s->blocked);
     heap_init(&s->blocked_due);
@@ -118,6 +119,7 @@ void shard_close(struct shard *s)
     cold_free_all(s);
     fetch_free_all(s);
     rehearse_free_all(s);
+    prepare_free_all(s);
     blocked_free_all(s);
     relay_free_all(s);
     batch_pool_clear(&s->pool);
@@ -217,6 +219,9 @@ static void take_mail(struct shard *s, const struct shard_mail *mail)
         return;
     case MAIL_RELAYED:
         relay_take(s, mail);
+        return;
+    case MAIL_TO_PREPARE:
+        prepare_take(s, mail);
         return;
     case MAIL_PEER:
         relay_peer_mail(s, mail);
@@ -318,6 +323,7 @@ static uint64_t due_us(const struct shard *s)
     due = MIN(due, MIN(expiry_due_us(s), flush_due_us(s)));
     due = MIN(due, MIN(blocked_due_us(s), s->eviction_at_us));
     due = MIN(due, MIN(purge_due_us(s), shrink_due_us(s)));
+    due = MIN(due, prepare_due_us(s));
     if (!s->contacted && s->leader != 0)
         due = MIN(due, s->contact_retry_us);
     if (s->stop_due || s->install.step == INSTALL_TELL || s->told_index != s->applied_index ||
@@ -356,6 +362,7 @@ uint64_t shard_turn(struct shard *s)
     if (s->ready)
         apply_mark_close(s);
     reads_close(s); /* what came in while replies were made */
+    prepare_turn(s);
     purge_turn(s);
     tell_applied(s);
     tell_listens(s);

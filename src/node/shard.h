@@ -61,6 +61,8 @@ struct shard_host {
     const char *(*read_moves)(void *context, struct reply_slot *slot);
     /* A read is about to run. true: a script before it has moved, and it follows to the log. */
     bool (*read_follows)(void *context, struct reply_slot *slot);
+    /* The write that shard_prepare() has kept waiting may come; its client may be gone. */
+    void (*prepared)(void *context, uint64_t client);
     struct exec_host exec;   /* changed, flushed, local: context is the same */
     void (*status)(void *context, const struct shard_mail *status); /* leader, role, term changed */
     void (*admin_done)(void *context, struct admin *admin);
@@ -108,6 +110,14 @@ void shard_close(struct shard *s);
  * forgotten. A request that cannot be executed is answered -CLUSTERDOWN or -UNCERTAIN.
  * A read that rides (REQUEST_READ, §3.10) is given to shard_write. slot NULL: nobody waits. */
 bool shard_write(struct shard *s, const struct request *request, struct reply_slot *slot);
+/* Asked once before a client's shard_write(). true: the write needs much of the disk, and is to
+ * come after host->prepared; so are all later requests of its connection. */
+struct write_source {
+    uint64_t client;               /* not 0 */
+    const struct command *command; /* NULL: the request is no single one */
+    uint32_t pipelined;            /* writes before it, since its connection had none in flight */
+};
+bool shard_prepare(struct shard *s, const struct request *request, const struct write_source *by);
 /* A request of the node itself that no client could repeat: it is taken also without room. */
 void shard_write_own(struct shard *s, const struct request *request);
 /* A command with CMD_READ, or an EXEC without watches of such alone, or a script (read_moves).

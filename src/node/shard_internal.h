@@ -39,6 +39,13 @@ struct fetches {
     struct buf value;
     struct sleeps sleeps;
     uint64_t count;
+    uint64_t entry_rows, entry_rows_done; /* so far: given to the readers for entries, and back */
+};
+
+struct preparations {
+    struct queue all;
+    uint32_t count;
+    size_t bytes; /* of their requests */
 };
 
 struct rehearsals {
@@ -145,6 +152,7 @@ struct shard {
 
     struct fetches fetches;
     struct rehearsals rehearsals;
+    struct preparations preparations;
     /* cold.c */
     struct queue cold, cold_ready; /* struct batch, a connection's each: waits for rows; may run */
     struct batch *cold_of[COLD_CHAINS]; /* both, by connection */
@@ -256,6 +264,7 @@ static inline bool shard_stops(const struct shard *s)
 
 /* Over one request or entry: for keys, for elements, for what was too many or has gone again. */
 #define FETCH_PASSES 5
+#define FETCH_MANY_ARGS 64 /* such a request finds out itself whether reads are slow */
 
 void fetch_open(struct shard *s);
 /* Begins to read what memory lacks of the rows that r needs, or an entry; missing_rows counts them.
@@ -264,6 +273,8 @@ void fetch_for_read(struct shard *s, const struct request *r, struct batch *read
 void fetch_for_entry(struct shard *s, struct committed *entry);
 /* The same while a client's write is on its way to the log, if writes have lacked rows of late. */
 void fetch_for_write(struct shard *s, const struct request *r);
+/* For a write that fetch_for_write() would not look at: whether writes begin to lack rows. */
+void fetch_sample(struct shard *s, const struct request *r);
 /* The same for keys that are due. Returns a limit, at most this one, that keeps the wait short. */
 uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit);
 void fetch_free_all(struct shard *s);
@@ -271,8 +282,11 @@ void fetch_free_all(struct shard *s);
 /* Who waits for the job of a reader. */
 struct awaited {
     uint32_t *rows;      /* counts the jobs of an entry, or of reads; NULL: nobody waits yet */
-    struct batch *reads; /* NULL: an entry */
+    struct batch *reads; /* NULL: an entry, or: */
+    bool is_ahead;       /* a write that is not in the log yet (prepare.c) */
 };
+bool fetch_if_quick(struct shard *s, struct bytes key); /* here and now; false: reads sleep */
+void fetch_ahead(struct shard *s, struct bytes key, struct awaited awaited);
 bool fetch_may_begin(const struct shard *s);
 void fetch_submit(struct shard *s, struct awaited awaited, struct job *job);
 void fetch_arrived(struct shard *s, struct awaited awaited);
@@ -290,7 +304,15 @@ void sleeps_note(struct sleeps *all, uint64_t slept_us);
 void rehearse_read(struct shard *s, const struct request *r, struct record *record,
                    struct batch *reads);
 void rehearse_entry(struct shard *s, struct committed *entry);
+void rehearse_write(struct shard *s, const struct request *r, struct awaited awaited);
 void rehearse_free_all(struct shard *s);
+
+/* --- prepare.c -------------------------------------------------------------------------------- */
+
+void prepare_take(struct shard *s, const struct shard_mail *mail);
+void prepare_turn(struct shard *s);
+uint64_t prepare_due_us(const struct shard *s);
+void prepare_free_all(struct shard *s);
 
 /* --- cold.c ----------------------------------------------------------------------------------- */
 

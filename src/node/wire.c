@@ -397,6 +397,11 @@ void wire_encode_life(struct buf *to)
     head(to, WIRE_LIFE);
 }
 
+void wire_encode_prepare(struct buf *to)
+{
+    head(to, WIRE_PREPARE);
+}
+
 static bool decode_relay(struct reader *r, struct wire_relay *relay)
 {
     relay->boot = reader_le64(r);
@@ -450,6 +455,9 @@ static bool decode_body(struct reader *r, struct wire_frame *f)
     case WIRE_LIFE:
         f->life = reader_bytes(r, reader_left(r));
         return true;
+    case WIRE_PREPARE:
+        f->prepare = reader_bytes(r, reader_left(r));
+        return f->prepare.size > 0 && f->prepare.size <= WIRE_PAYLOAD_MAX;
     case WIRE_TYPE_END:
         break;
     }

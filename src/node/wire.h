@@ -37,6 +37,7 @@ enum wire_type {
     WIRE_RELAY,          /* data half -> data half, at most once (relay.c) */
     WIRE_COMMIT_WANTED,  /* to the leader: for an election timeout, tell me of commits at once */
     WIRE_LIFE,           /* first on each connection: which start of which directory (lives.h) */
+    WIRE_PREPARE,        /* to all: a write that is about to come (prepare.c) */
     WIRE_TYPE_END
 };
 
@@ -160,6 +161,7 @@ struct wire_frame {
         struct wire_verdict verdict;
         struct wire_relay relay;
         struct bytes life; /* borrowed; lives.c decodes it */
+        struct bytes prepare; /* borrowed; one request, not looked into */
     };
 };
 
@@ -192,6 +194,7 @@ void wire_encode_commit_wanted(struct buf *to);
 void wire_encode_propose(struct buf *to, const struct wire_propose *propose);
 void wire_encode_snapshot_chunk(struct buf *to, const struct wire_snapshot_chunk *chunk);
 void wire_encode_life(struct buf *to);
+void wire_encode_prepare(struct buf *to);
 void wire_encode_relay(struct buf *to, const struct wire_relay *relay);
 
 /* false: nonsense, or another version. What *f borrows lives as long as the frame. */

@@ -50,6 +50,7 @@ enum slot_kind {
     SLOT_GET_SETTINGS, /* CONFIG GET of replicated ones: a read that only confirms */
 };
 enum judged { JUDGED_NOT, JUDGED_ASKED, JUDGED_SURE, JUDGED_UNSURE }; /* judge.h */
+enum preparing { PREPARING_NOT, PREPARING_WAITS, PREPARING_DONE };      /* shard_prepare() */
 enum slot_flight { FLIGHT_NONE, FLIGHT_READ, FLIGHT_WRITE };
 
 /* The place of one reply. */
@@ -111,6 +112,8 @@ struct conn {
     struct confirm confirm;     /* judge.c */
     size_t judged_bytes;        /* of input, for which judged holds */
     enum judged judged;
+    enum preparing preparing;   /* of its next request */
+    uint32_t pipelined_writes;  /* as in struct write_source */
     struct command_info *last_command;
     uint64_t created_ms, active_ms;   /* wall */
     uint64_t bytes_in, bytes_out, commands; /* since it came */

@@ -160,13 +160,26 @@ enum dispatch dispatch_route(struct incoming *in, const struct request *request,
     return dispatch_no_room(in);
 }
 
+/* false: not yet; the connection is made ready when the request may come again. */
+static bool is_prepared(const struct incoming *in, const struct request *request)
+{
+    struct conn *c = in->conn;
+    if (c->preparing != PREPARING_NOT)
+        return c->preparing == PREPARING_DONE;
+    c->pipelined_writes = c->writes_in_flight == 0 ? 0 : c->pipelined_writes + 1;
+    const struct write_source by = {c->id, in->command, c->pipelined_writes};
+    if (shard_prepare(c->server->shard, request, &by))
+        c->preparing = PREPARING_WAITS;
+    return c->preparing == PREPARING_NOT;
+}
+
 static enum dispatch dispatch_read(struct incoming *in, struct request *request)
 {
     struct conn *c = in->conn;
     struct server *s = c->server;
     if (c->writes_in_flight > 0) /* it must see them: it rides behind them, and behind reads that
                                     follow a script there (§3.4 step 2) */
-        return c->reads_in_flight > 0 ? DISPATCH_LATER : dispatch_route(in, request, route_write);
+        return dispatch_write(in, request);
     if (!shard_has_room(s->shard))
         return dispatch_no_room(in);
     CHECK(s->hold_count < HOLDS_MAX);
@@ -181,6 +194,8 @@ enum dispatch dispatch_write(struct incoming *in, const struct request *request)
 {
     struct conn *c = in->conn;
     if (c->reads_in_flight > 0) /* they must not see it */
+        return DISPATCH_LATER;
+    if (!is_prepared(in, request))
         return DISPATCH_LATER;
     release_holds(c, route_write);
     return dispatch_route(in, request, route_write);
@@ -575,6 +590,8 @@ static enum dispatch dispatch_follower(struct incoming *in)
         conn_close(c, "a malformed request of the reader of the source");
         return DISPATCH_TAKEN;
     }
+    if (!is_prepared(in, &request))
+        return DISPATCH_LATER;
     in->info = commands_info_of(c->server->commands, command_by_name(BYTES("replconf")));
     struct slot *slot = slot_push(c, in->info);
     buf_reset(&slot->words);

@@ -331,12 +331,22 @@ static void host_stopped(void *context)
     s->has_stopped = true;
 }
 
+static void host_prepared(void *context, uint64_t client)
+{
+    struct conn *c = conn_by_id(context, client);
+    if (c == NULL || c->preparing != PREPARING_WAITS)
+        return;
+    c->preparing = PREPARING_DONE;
+    conn_make_ready(c);
+}
+
 const struct shard_host server_shard_host = {
     .reply_begin = host_reply_begin,
     .reply_end = host_reply_end,
     .waits = host_waits,
     .read_moves = host_read_moves,
     .read_follows = host_read_follows,
+    .prepared = host_prepared,
     .exec = {.changed = host_changed,
              .flushed = host_flushed,
              .local = host_local,

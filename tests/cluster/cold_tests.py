@@ -186,5 +186,40 @@ def members_that_are_popped_are_not_looked_up() -> None:
         assert client.call("ZMSCORE", "zset", *members) == [None, b"%d" % ASKED, None, None, b"10000", b"12001"]
 
 
+def all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on() -> None:
+    if not os.path.exists("/proc/self/io"):
+        raise Skipped("the kernel does not count what threads read")
+    with Cluster(3, namespaces=False, options=["--cache-size", "32mb"]) as cluster:
+        cluster.form()
+        fill(Client(cluster.nodes[0].address))
+        cluster.check_equal()
+        for node in cluster.nodes:
+            assert node.terminate(30) == 0
+        disks = [BadDisk(node) for node in cluster.nodes]
+        for node in cluster.nodes:
+            node.start()
+        cluster.wait_writable()
+        for disk in disks:
+            disk.set(DELAY, READ, "state/", 20)
+        writer, others = Client(cluster.nodes[0].address), [Client(node.address) for node in cluster.nodes]
+        others[0].call("MSET", "rounds", 0, "is_written", 0)
+        before = [bytes_read(node)[1] for node in cluster.nodes]
+        writer.send("MSET", "is_written", 1, *(word for i in range(ROWS) for word in ("key:%d" % i, i)))
+        writer.send("GET", "key:7")
+        rounds, read = 0, [0, 0, 0]
+        while True:
+            so_far = [bytes_read(node)[1] - then for node, then in zip(cluster.nodes, before)]
+            if any(other.call("INCR", "rounds") and other.call("GET", "is_written") == b"1" for other in others):
+                break
+            rounds, read = rounds + 1, so_far
+        assert [writer.receive(), writer.receive()] == [b"OK", b"7"]
+        assert rounds >= 10, "the others were served %d times before it" % rounds
+        assert min(read) > ROWS * len(value(0)) / 4, "bytes that each node read before it: %s" % read
+        for disk in disks:
+            disk.heal()
+        cluster.check_equal()
+        cluster.check_logs()
+
+
 TESTS = [the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_are_rehearsed_by_the_readers,
-         members_that_are_popped_are_not_looked_up]
+         members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on]

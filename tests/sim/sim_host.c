@@ -7,6 +7,33 @@
 
 #include "machine/machine.h"
 
+/* Now and then a large write is prepared that never comes, as if its client had left: rows are
+ * fetched on all nodes amid whatever else happens. */
+static void prepare_in_vain(struct sim_node *n, const struct request *like)
+{
+    static const char names[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+    struct bytes args[2 + sizeof(names) - 1] = {BYTES("DEL")};
+    if (n->sim->replies % 16 != 0 || like->arg_count < 2)
+        return;
+    args[1] = like->args[1];
+    for (size_t i = 2; i < ARRAY_COUNT(args); i++)
+        args[i] = bytes_of(&names[i - 2], 1);
+    const struct request del = {.kind = REQ_COMMAND, .args = args, .arg_count = ARRAY_COUNT(args)};
+    shard_prepare(n->shard, &del, &(struct write_source){.client = 1});
+}
+
+static void prepared(void *context, uint64_t client)
+{
+    (void)context;
+    CHECK(client == 1);
+}
+
+static bool write_request(struct sim_node *n, const struct request *r, struct reply_slot *slot)
+{
+    prepare_in_vain(n, r);
+    return shard_write(n->shard, r, slot);
+}
+
 bool sim_submit(struct sim_node *n, struct sim_call *call, const struct request *r,
                 enum sim_way way)
 {
@@ -18,7 +45,7 @@ bool sim_submit(struct sim_node *n, struct sim_call *call, const struct request 
     buf_reset(&call->reply);
     volatile bool sent = false;
     SIM_RUN_NODE(s, n, sent = way == WAY_WRITE
-                 ? shard_write(n->shard, r, &call->slot)
+                 ? write_request(n, r, &call->slot)
                  : shard_read(n->shard, r, &call->slot, way == WAY_STALE));
     if (!sent)
         call->waiting = false;
@@ -121,6 +148,7 @@ const struct shard_host sim_shard_host = {
     .waits = waits,
     .read_moves = read_moves,
     .read_follows = read_follows,
+    .prepared = prepared,
     .exec = {.changed = changed, .flushed = flushed, .local = local},
     .status = status,
     .admin_done = admin_done,

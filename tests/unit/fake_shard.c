@@ -117,6 +117,15 @@ bool shard_write(struct shard *s, const struct request *request, struct reply_sl
     return note(request, slot, false);
 }
 
+bool shard_prepare(struct shard *s, const struct request *request, const struct write_source *by)
+{
+    (void)s;
+    (void)request;
+    fake.writer = *by;
+    fake.prepare_count++;
+    return fake.prepares;
+}
+
 bool shard_read(struct shard *s, const struct request *request, struct reply_slot *slot, bool stale)
 {
     (void)s;

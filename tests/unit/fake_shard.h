@@ -24,6 +24,9 @@ struct fake_shard {
     size_t room;            /* calls that are still taken */
     uint64_t read_batch;    /* all reads are of one while it stays */
     bool is_current;
+    bool prepares;          /* what shard_prepare() says */
+    struct write_source writer;   /* that it was last asked for, */
+    unsigned prepare_count; /* and how often */
     bool has_peers, takes_relays; /* for shard_relay(): */
     struct buf relayed;     /* all that was given to it */
     uint64_t relayed_to;

@@ -158,6 +158,13 @@ static void host_stopped(void *context)
     (void)context;
 }
 
+static void host_prepared(void *context, uint64_t client)
+{
+    struct sw_world *w = context;
+    w->prepared_count++;
+    w->prepared_client = client;
+}
+
 static void host_relayed(void *context, uint64_t node, enum relay_kind kind, struct bytes bytes)
 {
     static const char *const words[] = {"", "begins", "lost", "up", "down"};
@@ -175,6 +182,7 @@ static const struct shard_host host = {
     .waits = host_waits,
     .read_moves = host_read_moves,
     .read_follows = host_read_follows,
+    .prepared = host_prepared,
     .exec = {.changed = host_changed, .flushed = host_flushed, .local = host_local},
     .status = host_status,
     .admin_done = host_admin_done,
@@ -257,6 +265,7 @@ void sw_clear(struct sw_world *w)
     free(w->log);
     buf_clear(&w->relayed);
     buf_clear(&w->relays);
+    buf_clear(&w->told);
     mailbox_free(w->to_consensus);
     mailbox_free(w->to_shard);
     kv_mem_disk_free(w->disk);
@@ -349,6 +358,10 @@ void sw_receive(struct sw_world *w, uint32_t max)
             buf_printf(&w->relays, "%llu>%llu:%.*s ", (unsigned long long)mail.index,
                        (unsigned long long)mail.node, (int)mail.block->size,
                        (const char *)mail.block->data);
+            block_unref(mail.block);
+            break;
+        case MAIL_PREPARE:
+            buf_append_bytes(&w->told, block_bytes(mail.block));
             block_unref(mail.block);
             break;
         case MAIL_RELAY_TAKEN:

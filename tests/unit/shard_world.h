@@ -70,6 +70,8 @@ struct sw_world {
     struct buf relayed; /* what the host was told, as words */
     struct buf relays;  /* what was relayed: "stamp>to:bytes " */
     uint64_t relay_taken;
+    struct buf told;    /* the requests of MAIL_PREPARE */
+    uint64_t prepared_count, prepared_client; /* of host->prepared; the last one */
     bool listens; /* as the leader was told */
     const void *moved; /* owner of the last script that moved to the log: its reads follow */
 };

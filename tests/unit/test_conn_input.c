@@ -6,6 +6,7 @@
 
 #include "conn_world.h"
 #include "runtime/loop.h"
+#include "server/route.h"
 
 #define PAIRS 100
 
@@ -81,12 +82,77 @@ static void a_tls_handshake_is_told_that_there_is_none(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void prepared(struct world *w)
+{
+    server_shard_host.prepared(w->server, w->conn->id);
+    turn(w);
+}
+
+static void all_behind_a_write_that_is_being_prepared_wait_with_it(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "SET a 1\r\n");
+    turn(w);
+    fake.prepares = true;
+    send_text(w, "DEL b\r\nGET b\r\nPING\r\n");
+    turn(w);
+    assert_int_equal(fake.writer.client, w->conn->id);
+    assert_int_equal(fake.writer.pipelined, 1);
+    fake_answer(w->server, 0, "+OK\r\n");
+    turn(w);
+    assert_string_equal(received(w), "+OK\r\n");
+    assert_int_equal(fake.count, 1);
+    assert_int_equal(fake.prepare_count, 2); /* once for each */
+    prepared(w);
+    assert_int_equal(fake.count, 2); /* the read rides behind it, and is asked about as well */
+    assert_string_equal(fake_words(1), "DEL b ");
+    prepared(w);
+    fake_answer(w->server, 1, ":1\r\n");
+    fake_answer(w->server, 2, "$-1\r\n");
+    turn(w);
+    assert_string_equal(received(w), ":1\r\n$-1\r\n+PONG\r\n");
+}
+
+static void a_transaction_that_is_being_prepared_outlasts_the_end_of_input(void **state)
+{
+    struct world *w = *state;
+    fake.prepares = true;
+    send_text(w, "MULTI\r\nSET a 1\r\nEXEC\r\n");
+    assert_int_equal(shutdown(w->client, SHUT_WR), 0);
+    turn(w);
+    turn(w);
+    assert_string_equal(received(w), "+OK\r\n+QUEUED\r\n");
+    prepared(w);
+    assert_int_equal(fake.count, 1);
+    fake_answer(w->server, 0, "*1\r\n+OK\r\n");
+    for (int i = 0; i < 3; i++)
+        turn(w);
+    assert_string_equal(received(w), "*1\r\n+OK\r\n<end>");
+}
+
+static void a_write_whose_connection_was_closed_meanwhile_never_comes(void **state)
+{
+    struct world *w = *state;
+    const uint64_t id = w->conn->id;
+    fake.prepares = true;
+    send_text(w, "DEL a\r\n");
+    turn(w);
+    conn_close(w->conn, "killed");
+    turn(w);
+    server_shard_host.prepared(w->server, id);
+    turn(w);
+    assert_int_equal(fake.count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_piece_behind_half_a_request_is_taken_in_one_turn),
         TEST(a_large_request_may_come_between_small_ones),
         TEST(a_tls_handshake_is_told_that_there_is_none),
+        TEST(all_behind_a_write_that_is_being_prepared_wait_with_it),
+        TEST(a_transaction_that_is_being_prepared_outlasts_the_end_of_input),
+        TEST(a_write_whose_connection_was_closed_meanwhile_never_comes),
         cmocka_unit_test(a_transaction_may_have_a_hundred_thousand_commands),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

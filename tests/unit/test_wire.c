@@ -486,6 +486,19 @@ static void relayed_bytes_come_back_as_they_were(void **state)
     assert_false(wire_decode(buf_bytes(&frame), decoded));
 }
 
+static void a_write_that_is_to_come_is_told_as_it_is(void **state)
+{
+    (void)state;
+    buf_reset(&frame);
+    wire_encode_prepare(&frame);
+    assert_int_equal(buf_data(&frame)[1], 18);
+    assert_false(wire_decode(buf_bytes(&frame), decoded)); /* of nothing */
+    buf_append_string(&frame, "request");
+    assert_true(wire_decode(buf_bytes(&frame), decoded));
+    assert_int_equal(decoded->type, WIRE_PREPARE);
+    assert_true(bytes_equal(decoded->prepare, BYTES("request")));
+}
+
 static void a_position_finds_its_file(void **state)
 {
     (void)state;
@@ -557,6 +570,7 @@ int main(void)
         cmocka_unit_test(an_administration_request_and_its_answer_come_back),
         cmocka_unit_test(the_frames_of_a_snapshot_come_back),
         cmocka_unit_test(relayed_bytes_come_back_as_they_were),
+        cmocka_unit_test(a_write_that_is_to_come_is_told_as_it_is),
         cmocka_unit_test(a_position_finds_its_file),
         cmocka_unit_test(files_outside_of_their_directory_are_refused),
     };

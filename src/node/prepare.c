@@ -1,0 +1,285 @@
+/* prepare.c -- a write that needs much of the disk waits for it before it goes into the log: there
+ * every request behind it would wait, too, on all nodes.
+ *
+ *   shard_prepare -> rows of keys -> rows of elements -> rehearsals -> host->prepared
+ *                          `-> MAIL_PREPARE: the other nodes do the same, for nobody
+ *
+ * A pipeline is many small writes. It goes on in steps, each when the readers have caught up, so
+ * that no entry has many rows of one connection to wait for.
+ *
+ * Nothing is decided here but when a client's request is taken. */
+
+#include "node/shard_internal.h"
+
+#include <stdlib.h>
+
+#include "base/encode.h"
+#include "base/panic.h"
+#include "keyspace/cache.h"
+#include "machine/entry.h"
+
+#define LARGE_EXEC_BYTES 2048 /* a transaction of few commands may name many rows in them */
+#define PREPARATIONS_MAX 256
+#define PREPARED_BYTES_MAX ((size_t)64 << 20)
+#define ROWS_AT_ONCE 64     /* of all together: reads of others stand in line behind them */
+#define PIPELINE_STEP 32    /* writes: their rows take about a millisecond */
+#define STEP_OVERLAP 16     /* rows that keep the readers at work until the next step */
+#define TOLD_ROWS_MIN 16    /* fewer do not hold another node for long */
+#define TOLD_ROW_BYTES 2048 /* of a request for each row: more cost the link more than they save */
+#define BEHIND_MAX 64       /* entries: with more to apply a node has no use for what is to come */
+#define PATIENCE_US 1000000 /* without a row: the write goes on, and is timed as any other */
+
+enum stage { STAGE_KEYS, STAGE_ELEMENTS, STAGE_WALKS, STAGE_DONE };
+
+struct preparation {
+    struct queue_node node;
+    struct block *request; /* encoded; NULL: a step of a pipeline */
+    uint64_t client;       /* 0: nobody waits */
+    enum stage next;
+    struct buf rows;     /* size:4 key ..., not asked for yet */
+    uint32_t row_count;  /* that the last stage found */
+    uint32_t jobs;       /* under way */
+    uint64_t entry_rows; /* a step ends when fetches.entry_rows_done is there */
+    uint64_t until_us;
+    bool is_told; /* to the other nodes, or by one */
+};
+
+static struct preparation *first(const struct shard *s)
+{
+    struct queue_node *node = queue_first(&s->preparations.all);
+    return node == NULL ? NULL : container_of(node, struct preparation, node);
+}
+
+static struct preparation *behind(const struct shard *s, const struct preparation *p)
+{
+    struct queue_node *node = queue_next(&s->preparations.all, &p->node);
+    return node == NULL ? NULL : container_of(node, struct preparation, node);
+}
+
+static bool has_room(const struct shard *s, size_t size)
+{
+    return s->preparations.count < PREPARATIONS_MAX &&
+           s->preparations.bytes + size <= PREPARED_BYTES_MAX;
+}
+
+static struct preparation *begin(struct shard *s, uint64_t client)
+{
+    struct preparation *p = xcalloc(1, sizeof(*p));
+    p->client = client;
+    p->until_us = s->now_us + PATIENCE_US;
+    queue_push_back(&s->preparations.all, &p->node);
+    s->preparations.count++;
+    return p;
+}
+
+static void keep_request(struct shard *s, struct preparation *p, struct block *request)
+{
+    p->request = request;
+    s->preparations.bytes += request->size;
+}
+
+static void end(struct shard *s, struct preparation *p)
+{
+    queue_remove(&p->node);
+    s->preparations.count--;
+    s->preparations.bytes -= p->request == NULL ? 0 : p->request->size;
+    block_unref(p->request);
+    buf_clear(&p->rows);
+    free(p);
+}
+
+/* --- what a write lacks ----------------------------------------------------------------------- */
+
+struct search {
+    struct shard *shard;
+    struct preparation *preparation;
+    bool has_found;
+};
+
+static void note_row(void *context, struct bytes key)
+{
+    struct search *search = context;
+    struct preparation *p = search->preparation;
+    search->has_found = true;
+    if (fetch_if_quick(search->shard, key))
+        return;
+    buf_append_le32(&p->rows, (uint32_t)key.size);
+    buf_append_bytes(&p->rows, key);
+    p->row_count++;
+}
+
+static struct awaited awaited_by(struct preparation *p)
+{
+    return (struct awaited){.rows = &p->jobs, .is_ahead = true};
+}
+
+static bool is_busy(const struct preparation *p)
+{
+    return p->jobs > 0 || p->rows.size > 0;
+}
+
+/* On to the next stage that has something to wait for. */
+static void advance(struct shard *s, struct preparation *p, const struct request *r)
+{
+    while (p->next != STAGE_DONE && !is_busy(p)) {
+        const enum stage stage = p->next++;
+        p->row_count = 0;
+        if (stage == STAGE_WALKS) {
+            rehearse_write(s, r, awaited_by(p));
+            return;
+        }
+        struct search search = {.shard = s, .preparation = p};
+        machine_tell_missing(s->machine, r, &(struct missing_rows){note_row, &search});
+        if (!search.has_found) /* elements were told with keys that are there */
+            p->next = STAGE_WALKS;
+    }
+}
+
+static void tell_others(struct shard *s, struct preparation *p, const struct request *r)
+{
+    const size_t size = p->request->size;
+    const bool is_rehearsed = p->next == STAGE_DONE && p->jobs > 0;
+    const bool has_many = p->row_count >= TOLD_ROWS_MIN && size / TOLD_ROW_BYTES <= p->row_count;
+    if (p->is_told || !(is_rehearsed || has_many) || (r->flags & REQUEST_READ) ||
+        size > ENTRY_BATCH_MAX || !shard_relays(s) ||
+        machine_level(s->machine) < FEATURE_LEVEL_PREPARE)
+        return;
+    const struct consensus_mail mail = {.kind = MAIL_PREPARE, .block = block_ref(p->request)};
+    p->is_told = shard_mail(s, &mail);
+    if (!p->is_told)
+        block_unref(mail.block);
+}
+
+/* --- in --------------------------------------------------------------------------------------- */
+
+static bool is_large(const struct request *r, const struct command *command)
+{
+    return r->arg_count >= FETCH_MANY_ARGS || machine_reads_much(command) ||
+           (r->kind == REQ_EXEC && request_size(r) >= LARGE_EXEC_BYTES);
+}
+
+static bool prepare_large(struct shard *s, const struct request *r, uint64_t client)
+{
+    if (!has_room(s, request_size(r)))
+        return false;
+    struct preparation *p = begin(s, client);
+    advance(s, p, r);
+    if (!is_busy(p)) {
+        end(s, p);
+        return false;
+    }
+    struct buf encoded = {0};
+    request_encode(&encoded, r);
+    keep_request(s, p, block_new(buf_bytes(&encoded)));
+    buf_clear(&encoded);
+    tell_others(s, p, r);
+    return true;
+}
+
+static bool prepare_step(struct shard *s, const struct request *r, uint64_t client)
+{
+    const struct fetches *all = &s->fetches;
+    fetch_sample(s, r);
+    if (all->entry_rows - all->entry_rows_done <= STEP_OVERLAP || !has_room(s, 0))
+        return false;
+    struct preparation *p = begin(s, client);
+    p->next = STAGE_DONE;
+    p->entry_rows = all->entry_rows - STEP_OVERLAP;
+    return true;
+}
+
+bool shard_prepare(struct shard *s, const struct request *r, const struct write_source *by)
+{
+    CHECK(by->client != 0);
+    if (is_large(r, by->command) && fetch_may_begin(s) && prepare_large(s, r, by->client))
+        return true;
+    return by->pipelined > 0 && by->pipelined % PIPELINE_STEP == 0 && fetch_may_begin(s) &&
+           prepare_step(s, r, by->client);
+}
+
+void prepare_take(struct shard *s, const struct shard_mail *mail)
+{
+    struct block *request = mail->block;
+    s->relay.taken += request->size;
+    if (!s->ready || s->committed_count > BEHIND_MAX || !fetch_may_begin(s) ||
+        !has_room(s, request->size) || !entry_batch_is_valid(block_bytes(request), 1)) {
+        block_unref(request);
+        return;
+    }
+    struct preparation *p = begin(s, 0);
+    p->is_told = true;
+    keep_request(s, p, request);
+}
+
+/* --- turn ------------------------------------------------------------------------------------- */
+
+static void next_stage(struct shard *s, struct preparation *p)
+{
+    struct reader reader;
+    struct request r;
+    reader_init(&reader, block_bytes(p->request));
+    const bool is_whole = request_decode(&reader, &s->arena, &r);
+    CHECK(is_whole);
+    advance(s, p, &r);
+    tell_others(s, p, &r);
+}
+
+static void ask_for_rows(struct shard *s, struct preparation *p)
+{
+    const uint32_t share = MAX(1, ROWS_AT_ONCE / s->preparations.count);
+    while (p->rows.size > 0 && p->jobs < share) {
+        const struct bytes rest = buf_bytes(&p->rows);
+        const struct bytes key = bytes_of(rest.data + 4, get_le32(rest.data));
+        if (cache_lacks(s->cache, key))
+            fetch_ahead(s, key, awaited_by(p));
+        buf_consume(&p->rows, 4 + key.size);
+        p->until_us = s->now_us + PATIENCE_US;
+    }
+}
+
+static void go_on(struct shard *s, struct preparation *p)
+{
+    ask_for_rows(s, p);
+    while (p->next != STAGE_DONE && !is_busy(p)) {
+        next_stage(s, p);
+        ask_for_rows(s, p);
+    }
+}
+
+void prepare_turn(struct shard *s)
+{
+    for (struct preparation *p = first(s), *next; p != NULL; p = next) {
+        next = behind(s, p);
+        const bool gives_up = s->now_us >= p->until_us || !fetch_may_begin(s);
+        if (gives_up) {
+            p->next = STAGE_DONE;
+            p->entry_rows = 0;
+            buf_clear(&p->rows);
+        }
+        go_on(s, p);
+        const bool is_done = !is_busy(p) && s->fetches.entry_rows_done >= p->entry_rows;
+        if ((is_done || gives_up) && p->client != 0) {
+            s->o.host->prepared(s->o.context, p->client);
+            p->client = 0;
+        }
+        if (is_done)
+            end(s, p);
+    }
+}
+
+uint64_t prepare_due_us(const struct shard *s)
+{
+    uint64_t due_us = NEVER;
+    for (const struct preparation *p = first(s); p != NULL; p = behind(s, p))
+        if (p->client != 0)
+            due_us = MIN(due_us, p->until_us);
+    return due_us;
+}
+
+void prepare_free_all(struct shard *s)
+{
+    for (struct preparation *p = first(s), *next; p != NULL; p = next) {
+        next = behind(s, p);
+        end(s, p);
+    }
+}

@@ -1,0 +1,336 @@
+/* test_prepare.c -- writes that wait for the disk before they go into the log. */
+
+#include "test.h"
+
+#include <stdio.h>
+
+#include "cold_world.h"
+
+#include "base/mailbox.h"
+#include "command/command.h"
+#include "machine/entry.h"
+#include "node/block.h"
+
+#define CLIENT 7
+#define MEMBERS 600 /* more than are packed, or kept together */
+#define NAMES_MAX 30000
+
+/* Set s, hash h and sorted set z are large, the key hot is in memory, and no other row is. */
+static void begin(struct sw_world *w, uint32_t level)
+{
+    char text[64];
+    sw_init(w, 8 << 20, 64);
+    w->options.always_fetch = true;
+    sw_lead(w);
+    sw_raise_level(w, level);
+    sw_settle(w);
+    for (int i = 0; i < MEMBERS; i++) {
+        snprintf(text, sizeof(text), "SADD s n%d", i);
+        sw_write(w, NULL, text);
+        snprintf(text, sizeof(text), "HSET h n%d v", i);
+        sw_write(w, NULL, text);
+        snprintf(text, sizeof(text), "ZADD z %d n%d", i, i);
+        sw_write(w, NULL, text);
+    }
+    sw_write(w, NULL, "MSET n0 v n1 v n2 v");
+    forget_rows(w);
+    write_now(w, "SET hot 1");
+}
+
+static void connect_peer(struct sw_world *w)
+{
+    const struct shard_mail mail = {.kind = MAIL_PEER, .node = 9, .ok = true};
+    assert_true(mailbox_send(w->to_shard, &mail));
+    turns(w);
+}
+
+/* The words of head, then n0, n1 and so on. Valid until the next call. */
+static struct request naming(const char *head, uint32_t count)
+{
+    static char names[NAMES_MAX][12];
+    static struct bytes args[8 + NAMES_MAX];
+    struct request r = {.kind = REQ_COMMAND, .args = args};
+    for (size_t size; *head != '\0'; head += size + (head[size] == ' ')) {
+        size = strcspn(head, " ");
+        args[r.arg_count++] = bytes_of(head, size);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const int size = snprintf(names[i], sizeof(names[i]), "n%u", i);
+        args[r.arg_count++] = bytes_of(names[i], (size_t)size);
+    }
+    return r;
+}
+
+static bool waits(struct sw_world *w, const struct request *r)
+{
+    const struct command *command = r->kind == REQ_COMMAND ? command_by_name(r->args[0]) : NULL;
+    return shard_prepare(w->shard, r, &(struct write_source){.client = CLIENT, .command = command});
+}
+
+/* It needs no reader any more. */
+static void assert_written_at_once(struct sw_world *w, const struct request *request,
+                                   const char *reply)
+{
+    struct sw_request r = {.slot.owner = "x"};
+    assert_true(shard_write(w->shard, request, &r.slot));
+    turns(w);
+    assert_int_equal(w->fetch_count, 0);
+    assert_string_equal(sw_reply(&r), reply);
+    sw_request_clear(&r);
+}
+
+static void a_large_write_waits_alone_for_some_rows_at_a_time(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w, FEATURE_LEVEL_MAX);
+    const struct request del = naming("del", NAMES_MAX);
+    assert_true(waits(&w, &del));
+    turns(&w);
+    assert_int_equal(w.fetch_count, 64);
+    struct sw_request other = {.slot.owner = "y"};
+    sw_write(&w, &other, "INCR hot");
+    turns(&w);
+    assert_string_equal(sw_reply(&other), ":2\r\n");
+    assert_int_equal(w.prepared_count, 0);
+    assert_int_equal(fetched_rows(&w), NAMES_MAX);
+    assert_int_equal(w.prepared_count, 1);
+    assert_int_equal(w.prepared_client, CLIENT);
+    assert_written_at_once(&w, &del, ":3\r\n");
+    sw_request_clear(&other);
+    sw_clear(&w);
+}
+
+static void elements_are_fetched_behind_their_key(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w, FEATURE_LEVEL_MAX);
+    const struct request hdel = naming("hdel h", 100);
+    assert_true(waits(&w, &hdel));
+    assert_int_equal(fetched_rows(&w), 1 + 100);
+    assert_int_equal(w.prepared_count, 1);
+    assert_written_at_once(&w, &hdel, ":100\r\n");
+    sw_clear(&w);
+}
+
+static void a_large_command_in_a_transaction_is_prepared(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct buf watches = {0}, command = {0};
+    begin(&w, FEATURE_LEVEL_MAX);
+    const struct request del = naming("del", 500);
+    exec_encode_watches(&watches, NULL, 0);
+    exec_encode_command(&command, &del);
+    const struct bytes args[] = {buf_bytes(&watches), buf_bytes(&command)};
+    const struct request exec = {.kind = REQ_EXEC, .args = args, .arg_count = ARRAY_COUNT(args)};
+    assert_true(waits(&w, &exec));
+    assert_int_equal(fetched_rows(&w), 500);
+    assert_written_at_once(&w, &exec, "*1\r\n:3\r\n");
+    buf_clear(&watches);
+    buf_clear(&command);
+    sw_clear(&w);
+}
+
+static void no_write_waits_that_is_small_or_has_its_rows_at_hand(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w, FEATURE_LEVEL_MAX);
+    struct request del = naming("del", 10);
+    assert_false(waits(&w, &del));
+    del = naming("del", 100);
+    assert_true(waits(&w, &del));
+    assert_int_equal(fetched_rows(&w), 100);
+    assert_false(waits(&w, &del));
+    measure_reads(&w, 1); /* after a restart, on a store that does not sleep */
+    del = naming("del", 1000);
+    assert_false(waits(&w, &del));
+    assert_int_equal(fetched_rows(&w), 0);
+    sw_clear(&w);
+}
+
+static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text, *reply;
+    } cases[] = {{"sinterstore hot s s", ":600\r\n"},
+                 {"sdiffstore hot s s", ":0\r\n"},
+                 {"zinterstore hot 2 z s WEIGHTS 1 2", ":600\r\n"},
+                 {"zdiffstore hot 2 z s", ":0\r\n"}};
+    size_t count = 0;
+    for (uint32_t i = 0; command_by_number(i) != NULL; i++)
+        count += command_by_number(i)->reads_much;
+    assert_int_equal(count, ARRAY_COUNT(cases));
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct sw_world w;
+        begin(&w, FEATURE_LEVEL_MAX);
+        write_now(&w, "EXISTS s z");
+        connect_peer(&w);
+        const struct request r = naming(cases[i].text, 0);
+        assert_true(waits(&w, &r));
+        assert_int_equal(fetched_rows(&w), 1);
+        assert_int_equal(w.prepared_count, 1);
+        assert_int_equal(w.told.size, request_size(&r));
+        assert_written_at_once(&w, &r, cases[i].reply);
+        sw_clear(&w);
+    }
+}
+
+/* How many writes of a pipeline are taken, from the first-th on, until one has to wait. */
+static uint32_t send_pipeline(struct sw_world *w, uint32_t first)
+{
+    char text[32];
+    for (uint32_t i = first; i < first + 1000; i++) {
+        snprintf(text, sizeof(text), "set key:%u v", i);
+        const struct request set = naming(text, 0);
+        const struct write_source by = {.client = CLIENT, .pipelined = i};
+        if (i > first && shard_prepare(w->shard, &set, &by))
+            return i - first;
+        assert_true(shard_write(w->shard, &set, NULL));
+    }
+    return 1000;
+}
+
+/* That it is cold is noticed at its first step. */
+static void a_pipeline_goes_on_as_its_rows_come(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w, FEATURE_LEVEL_MAX);
+    for (int i = 0; i < 256; i++)
+        sw_write(&w, NULL, "SET hot 1");
+    assert_int_equal(fetched_rows(&w), 0);
+    assert_int_equal(send_pipeline(&w, 0), 64);
+    assert_in_range(w.fetch_count, 17, 32);
+    while (w.fetch_count > 16) {
+        assert_int_equal(w.prepared_count, 0);
+        sw_fetch(&w, 0);
+        sw_turn(&w);
+    }
+    assert_int_equal(w.prepared_count, 1);
+    assert_int_equal(send_pipeline(&w, 64), 32);
+    fetched_rows(&w);
+    measure_reads(&w, 1);
+    assert_int_equal(send_pipeline(&w, 100), 1000); /* no read sleeps */
+    sw_clear(&w);
+}
+
+static void a_write_does_not_wait_for_a_disk_that_hangs(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w, FEATURE_LEVEL_MAX);
+    const struct request del = naming("del", 200);
+    assert_true(waits(&w, &del));
+    for (int i = 0; i < 5; i++) { /* slow is not hung */
+        turns(&w);
+        w.now_us += 900000;
+        sw_fetch(&w, 0);
+    }
+    turns(&w);
+    assert_int_equal(w.prepared_count, 0);
+    assert_true(w.next_due_us <= w.now_us + 1000000);
+    w.now_us += 1000000;
+    turns(&w);
+    assert_int_equal(w.prepared_count, 1);
+    assert_int_equal(fetched_rows(&w), 64);
+    assert_int_equal(w.prepared_count, 1);
+    sw_clear(&w);
+}
+
+static size_t told_of(uint32_t level, struct request r)
+{
+    struct sw_world w;
+    begin(&w, level);
+    connect_peer(&w);
+    assert_true(waits(&w, &r));
+    fetched_rows(&w);
+    const size_t size = w.told.size;
+    sw_clear(&w);
+    return size;
+}
+
+static void other_nodes_are_told_once_where_it_pays_and_all_understand(void **state)
+{
+    (void)state;
+    static char large[100000];
+    struct request r = naming("del", 100);
+    assert_int_equal(told_of(FEATURE_LEVEL_MAX, r), request_size(&r));
+    assert_int_equal(told_of(FEATURE_LEVEL_PREPARE - 1, r), 0);
+    r = naming("hdel h", 100);
+    assert_int_equal(told_of(FEATURE_LEVEL_MAX, r), request_size(&r));
+    r = naming("rpush list", 100);
+    assert_int_equal(told_of(FEATURE_LEVEL_MAX, r), 0); /* one row */
+    r = naming("exists", 100);
+    r.flags = REQUEST_READ; /* runs here alone */
+    assert_int_equal(told_of(FEATURE_LEVEL_MAX, r), 0);
+    struct bytes args[1 + 64];
+    r = naming("mset", 64);
+    memcpy(args, r.args, sizeof(args));
+    args[2] = bytes_of(large, sizeof(large));
+    r.args = args;
+    assert_int_equal(told_of(FEATURE_LEVEL_MAX, r), 0);
+}
+
+static void tell(struct sw_world *w, struct bytes request)
+{
+    const struct shard_mail mail = {.kind = MAIL_TO_PREPARE, .block = block_new(request)};
+    assert_true(mailbox_send(w->to_shard, &mail));
+}
+
+static void what_another_node_tells_of_is_fetched_and_nothing_else_happens(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct buf encoded = {0};
+    begin(&w, FEATURE_LEVEL_MAX);
+    connect_peer(&w);
+    const struct request hdel = naming("hdel h", 100);
+    const uint64_t entries = w.log_count;
+    request_encode(&encoded, &hdel);
+    tell(&w, bytes_of(buf_data(&encoded), encoded.size - 1));
+    assert_int_equal(fetched_rows(&w), 0);
+    tell(&w, buf_bytes(&encoded));
+    assert_int_equal(fetched_rows(&w), 1 + 100);
+    assert_int_equal(w.prepared_count, 0);
+    assert_int_equal(w.told.size, 0);
+    assert_int_equal(w.log_count, entries);
+    assert_int_equal(w.relay_taken, 2 * encoded.size - 1);
+    assert_written_at_once(&w, &hdel, ":100\r\n");
+    buf_clear(&encoded);
+    sw_clear(&w);
+}
+
+static void beyond_the_bound_a_write_goes_on_at_once(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w, FEATURE_LEVEL_MAX);
+    const struct request del = naming("del", 100);
+    for (int i = 0; i < 256; i++)
+        assert_true(waits(&w, &del));
+    assert_false(waits(&w, &del));
+    turns(&w);
+    assert_int_equal(w.fetch_count, 256);
+    sw_clear(&w); /* with all of them under way */
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_large_write_waits_alone_for_some_rows_at_a_time),
+        cmocka_unit_test(elements_are_fetched_behind_their_key),
+        cmocka_unit_test(a_large_command_in_a_transaction_is_prepared),
+        cmocka_unit_test(no_write_waits_that_is_small_or_has_its_rows_at_hand),
+        cmocka_unit_test(each_write_that_reads_much_is_rehearsed_before_the_log_alone),
+        cmocka_unit_test(a_pipeline_goes_on_as_its_rows_come),
+        cmocka_unit_test(a_write_does_not_wait_for_a_disk_that_hangs),
+        cmocka_unit_test(other_nodes_are_told_once_where_it_pays_and_all_understand),
+        cmocka_unit_test(what_another_node_tells_of_is_fetched_and_nothing_else_happens),
+        cmocka_unit_test(beyond_the_bound_a_write_goes_on_at_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
