@@ -15,15 +15,31 @@
 
 #define APPLY_REQUESTS_PER_TURN 8192
 #define APPLY_BUDGET_US 5000
+#define AHEAD_ROWS 1024 /* of entries, under way: with so many no further entry is looked at */
+
+static struct committed *committed_at(const struct shard *s, size_t n)
+{
+    return &s->committed[(s->committed_first + n) % COMMITTED_MAX];
+}
+
+/* The rows of a backlog are asked for as the readers get on: all at once would be more than may be
+ * under way, and be evicted before their turn. */
+static void look_ahead(struct shard *s)
+{
+    while (s->committed_seen < s->committed_count && fetch_entry_rows(s) < AHEAD_ROWS) {
+        struct committed *entry = committed_at(s, s->committed_seen++);
+        if (entry->passes == 0)
+            fetch_for_entry(s, entry);
+    }
+}
 
 void apply_take(struct shard *s, const struct shard_mail *mail)
 {
     CHECK(s->committed_count < COMMITTED_MAX);
-    const size_t position = (s->committed_first + s->committed_count) % COMMITTED_MAX;
-    s->committed[position] = (struct committed){
-        .index = mail->index, .term = mail->term, .kind = mail->entry_kind, .block = mail->block};
-    s->committed_count++;
-    fetch_for_entry(s, &s->committed[position]);
+    *committed_at(s, s->committed_count++) = (struct committed){
+        .index = mail->index, .term = mail->term, .kind = mail->entry_kind, .block = mail->block,
+        .may_lack_rows = true};
+    look_ahead(s);
 }
 
 static struct committed take_first(struct shard *s)
@@ -31,6 +47,7 @@ static struct committed take_first(struct shard *s)
     const struct committed entry = s->committed[s->committed_first];
     s->committed_first = (s->committed_first + 1) % COMMITTED_MAX;
     s->committed_count--;
+    s->committed_seen -= s->committed_seen > 0;
     return entry;
 }
 
@@ -178,6 +195,7 @@ void apply_loop_run(struct shard *s)
      * entry, or a node that has to catch up would wait for a flush per entry. */
     const bool by_turn = s->o.cache_bytes == 0;
     uint32_t requests = 0;
+    look_ahead(s);
     if (!apply_is_due(s))
         return;
     uint64_t began_us = s->o.clock.boot_us(s->o.clock.context);

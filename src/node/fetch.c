@@ -24,7 +24,7 @@
 #include "kv/kv.h"
 #include "kv/state_store.h"
 
-#define FETCHES_MAX 16384 /* at once; a row beyond is read by who needs it */
+#define FETCHES_MAX 16384 /* at once, for entries and again for others; the loop reads more itself */
 #define ROWS_FIRST 256    /* of one request or entry at once; four times as many with each pass */
 #define EXPIRY_ROWS 128   /* of one request of the expiry timer: all wait for them, some 5 ms */
 #define FEW_ARGS 3        /* a key and an element */
@@ -209,7 +209,9 @@ static void begin(const struct search *search, struct bytes key, struct fetch **
 {
     struct shard *s = search->shard;
     struct fetches *all = &s->fetches;
-    if (all->busy_count == FETCHES_MAX)
+    const uint64_t for_entries = fetch_entry_rows(s);
+    const uint64_t for_others = all->busy_count - for_entries;
+    if ((is_for_entry(search->awaited) ? for_entries : for_others) >= FETCHES_MAX)
         return;
     struct fetch *f = take_idle(s);
     queue_push_back(&all->busy, &f->node);

@@ -178,13 +178,12 @@ static bool prepare_large(struct shard *s, const struct request *r, uint64_t cli
 
 static bool prepare_step(struct shard *s, const struct request *r, uint64_t client)
 {
-    const struct fetches *all = &s->fetches;
     fetch_sample(s, r);
-    if (all->entry_rows - all->entry_rows_done <= STEP_OVERLAP || !has_room(s, 0))
+    if (fetch_entry_rows(s) <= STEP_OVERLAP || !has_room(s, 0))
         return false;
     struct preparation *p = begin(s, client);
     p->next = STAGE_DONE;
-    p->entry_rows = all->entry_rows - STEP_OVERLAP;
+    p->entry_rows = s->fetches.entry_rows - STEP_OVERLAP;
     return true;
 }
 

@@ -134,6 +134,7 @@ struct shard {
     /* apply_loop.c */
     struct committed *committed; /* a ring of COMMITTED_MAX */
     size_t committed_first, committed_count;
+    size_t committed_seen; /* from the first on: their rows were asked for */
     struct disk_mark *apply_mark; /* NULL: none is kept any more */
     uint64_t ended_in; /* the entry in which the last start ended; 0 = none, or it is ready */
 
@@ -271,6 +272,10 @@ void fetch_open(struct shard *s);
  * None: they are at hand, or it is not worth it. */
 void fetch_for_read(struct shard *s, const struct request *r, struct batch *reads);
 void fetch_for_entry(struct shard *s, struct committed *entry);
+static inline uint64_t fetch_entry_rows(const struct shard *s) /* under way */
+{
+    return s->fetches.entry_rows - s->fetches.entry_rows_done;
+}
 /* The same while a client's write is on its way to the log, if writes have lacked rows of late. */
 void fetch_for_write(struct shard *s, const struct request *r);
 /* For a write that fetch_for_write() would not look at: whether writes begin to lack rows. */

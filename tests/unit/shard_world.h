@@ -18,7 +18,7 @@
 #define SW_OTHER 2
 #define SW_BATCHES_MAX 256
 #define SW_READS_MAX 64
-#define SW_FETCHES_MAX 8192
+#define SW_FETCHES_MAX 20000
 #define SW_LEASE_US 20000
 
 /* A client's request in flight; embedded by tests. */

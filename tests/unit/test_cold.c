@@ -345,6 +345,59 @@ static void all_rows_of_a_large_request_are_fetched(void **state)
     }
 }
 
+static void reads_leave_room_for_the_rows_of_an_entry(void **state)
+{
+    (void)state;
+    enum { CLIENTS = 70, KEYS = 256 };
+    static struct sw_request r[CLIENTS];
+    static char names[KEYS][16];
+    struct bytes args[1 + KEYS] = {BYTES("EXISTS")};
+    const struct request many = {.kind = REQ_COMMAND, .args = args, .arg_count = 1 + KEYS};
+    struct sw_world w;
+    begin(&w);
+    for (int i = 0; i < KEYS; i++)
+        args[1 + i] = bytes_of(names[i], (size_t)sprintf(names[i], "key:%d", i));
+    for (int i = 0; i < CLIENTS; i++) {
+        r[i].slot.owner = &r[i];
+        assert_true(shard_read(w.shard, &many, &r[i].slot, false));
+    }
+    turns(&w);
+    assert_int_equal(w.fetch_count, 16384);
+    sw_write(&w, NULL, "INCR a");
+    turns(&w);
+    assert_int_equal(w.fetch_count, 16384 + 1);
+    end(&w, r, CLIENTS);
+}
+
+/* As after a restart, or on a node that was away: more rows than may be under way at once. */
+static void all_rows_of_a_backlog_are_fetched_a_few_entries_ahead(void **state)
+{
+    (void)state;
+    enum { ENTRIES = 200, WRITES = 100 };
+    struct sw_world w;
+    char text[64];
+    uint32_t fetched = 0;
+    begin(&w);
+    w.options.cache_bytes = 64 << 20;
+    sw_crash(&w, KV_MEM_POWER_LOSS);
+    turns(&w);
+    for (int i = 0; i < ENTRIES * WRITES; i++) {
+        sprintf(text, "SET key:%d v", i);
+        sw_write(&w, NULL, text);
+        if (i % WRITES == WRITES - 1)
+            fetched_rows(&w);
+    }
+    assert_true(w.commit - w.durable >= ENTRIES);
+    sw_crash(&w, KV_MEM_POWER_LOSS);
+    for (turns(&w); w.fetch_count > 0; fetch_all(&w)) {
+        assert_in_range(w.fetch_count, 1, 1024 + WRITES);
+        fetched += w.fetch_count;
+    }
+    assert_int_equal(fetched, ENTRIES * WRITES);
+    assert_int_equal(w.applied, w.commit);
+    end(&w, NULL, 0);
+}
+
 static void cold_keys_expire_some_at_a_time_and_are_fetched_first(void **state)
 {
     (void)state;
@@ -527,6 +580,8 @@ int main(void)
         cmocka_unit_test(each_element_that_a_command_names_is_fetched),
         cmocka_unit_test(the_rows_of_a_transaction_are_fetched),
         cmocka_unit_test(all_rows_of_a_large_request_are_fetched),
+        cmocka_unit_test(reads_leave_room_for_the_rows_of_an_entry),
+        cmocka_unit_test(all_rows_of_a_backlog_are_fetched_a_few_entries_ahead),
         cmocka_unit_test(cold_keys_expire_some_at_a_time_and_are_fetched_first),
         cmocka_unit_test(the_rows_of_evictions_and_of_a_source_are_fetched),
         cmocka_unit_test(threads_read_only_while_reads_sleep),
