@@ -24,7 +24,7 @@
 #include "kv/kv.h"
 #include "kv/state_store.h"
 
-#define FETCHES_MAX 16384 /* at once, for entries and again for others; the loop reads more itself */
+#define FETCHES_MAX 16384 /* at once, for entries and again for others; the loop reads the rest */
 #define ROWS_FIRST 256    /* of one request or entry at once; four times as many with each pass */
 #define EXPIRY_ROWS 128   /* of one request of the expiry timer: all wait for them, some 5 ms */
 #define FEW_ARGS 3        /* a key and an element */
