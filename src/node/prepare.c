@@ -13,7 +13,6 @@
 
 #include <stdlib.h>
 
-#include "base/encode.h"
 #include "base/panic.h"
 #include "keyspace/cache.h"
 #include "machine/entry.h"
@@ -36,7 +35,7 @@ struct preparation {
     struct block *request; /* encoded; NULL: a step of a pipeline */
     uint64_t client;       /* 0: nobody waits */
     enum stage next;
-    struct buf rows;     /* size:4 key ..., not asked for yet */
+    struct buf rows;     /* keys by buf_append_sized(), not asked for yet */
     uint32_t row_count;  /* that the last stage found */
     uint32_t jobs;       /* under way */
     uint64_t entry_rows; /* a step ends when fetches.entry_rows_done is there */
@@ -103,8 +102,7 @@ static void note_row(void *context, struct bytes key)
     search->has_found = true;
     if (fetch_if_quick(search->shard, key))
         return;
-    buf_append_le32(&p->rows, (uint32_t)key.size);
-    buf_append_bytes(&p->rows, key);
+    buf_append_sized(&p->rows, key);
     p->row_count++;
 }
 
@@ -227,11 +225,12 @@ static void ask_for_rows(struct shard *s, struct preparation *p)
 {
     const uint32_t share = MAX(1, ROWS_AT_ONCE / s->preparations.count);
     while (p->rows.size > 0 && p->jobs < share) {
-        const struct bytes rest = buf_bytes(&p->rows);
-        const struct bytes key = bytes_of(rest.data + 4, get_le32(rest.data));
+        struct reader rest;
+        reader_init(&rest, buf_bytes(&p->rows));
+        const struct bytes key = reader_sized(&rest);
         if (cache_lacks(s->cache, key))
             fetch_ahead(s, key, awaited_by(p));
-        buf_consume(&p->rows, 4 + key.size);
+        buf_consume(&p->rows, p->rows.size - reader_left(&rest));
         p->until_us = s->now_us + PATIENCE_US;
     }
 }

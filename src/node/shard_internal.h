@@ -272,17 +272,18 @@ void fetch_open(struct shard *s);
  * None: they are at hand, or it is not worth it. */
 void fetch_for_read(struct shard *s, const struct request *r, struct batch *reads);
 void fetch_for_entry(struct shard *s, struct committed *entry);
+/* The same while a client's write is on its way to the log, if writes have lacked rows of late. */
+void fetch_for_write(struct shard *s, const struct request *r);
+/* The same for keys that are due. Returns a limit, at most this one, that keeps the wait short. */
+uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit);
+/* For a write that fetch_for_write() would not look at: whether writes begin to lack rows. */
+void fetch_sample(struct shard *s, const struct request *r);
+void fetch_free_all(struct shard *s);
+
 static inline uint64_t fetch_entry_rows(const struct shard *s) /* under way */
 {
     return s->fetches.entry_rows - s->fetches.entry_rows_done;
 }
-/* The same while a client's write is on its way to the log, if writes have lacked rows of late. */
-void fetch_for_write(struct shard *s, const struct request *r);
-/* For a write that fetch_for_write() would not look at: whether writes begin to lack rows. */
-void fetch_sample(struct shard *s, const struct request *r);
-/* The same for keys that are due. Returns a limit, at most this one, that keeps the wait short. */
-uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit);
-void fetch_free_all(struct shard *s);
 
 /* Who waits for the job of a reader. */
 struct awaited {

@@ -22,6 +22,11 @@ def value(name: object, size: int = 4000) -> bytes:
     return random.Random(str(name)).randbytes(size)
 
 
+def need_read_counts() -> None:
+    if not os.path.exists("/proc/self/io"):
+        raise Skipped("the kernel does not count what threads read")
+
+
 def bytes_read(node: Node) -> tuple[int, int]:
     """From files: by the main thread, and by all."""
     def of(directory: str) -> int:
@@ -63,8 +68,7 @@ def fill(client: Client) -> None:
 @contextlib.contextmanager
 def slow_node(fill_with: Callable[[Client], None]) -> Iterator[Node]:
     """It has no row in memory, and each read of its state takes a millisecond."""
-    if not os.path.exists("/proc/self/io"):
-        raise Skipped("the kernel does not count what threads read")
+    need_read_counts()
     with Cluster(1, namespaces=False, options=["--cache-size", "4mb"]) as cluster:
         cluster.form()
         node = cluster.nodes[0]
@@ -187,8 +191,7 @@ def members_that_are_popped_are_not_looked_up() -> None:
 
 
 def all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on() -> None:
-    if not os.path.exists("/proc/self/io"):
-        raise Skipped("the kernel does not count what threads read")
+    need_read_counts()
     with Cluster(3, namespaces=False, options=["--cache-size", "32mb"]) as cluster:
         cluster.form()
         fill(Client(cluster.nodes[0].address))
