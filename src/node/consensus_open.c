@@ -362,10 +362,10 @@ void consensus_become(struct consensus *c, const struct wire_introduce *introduc
     c->identity = identity;
     know_self(c);
     lives_introduced(c);
+    if (c->o.introduced != NULL) /* the transport may tell addresses now */
+        c->o.introduced(c->o.context, &identity);
     struct opening o = {0};
     open_core(c, &o);
-    if (c->o.introduced != NULL)
-        c->o.introduced(c->o.context, &identity);
     peers_drop_inbound(c); /* it may be meant for whoever was at our address before */
     learn_members(c, &introduce->members);
     peers_connect(c);

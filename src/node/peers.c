@@ -498,7 +498,8 @@ static void receive_frame(struct consensus *c, raft_node from, struct bytes byte
 {
     struct wire_frame *f = c->frame;
     const bool is_decoded = wire_decode(bytes, f);
-    if (is_above_us(c, from, f->level))
+    const bool is_for_us = c->raft != NULL || f->type == WIRE_INTRODUCE; /* else of any cluster */
+    if (is_for_us && is_above_us(c, from, f->level))
         return;
     if (!is_decoded) {
         c->frames_bad++;

@@ -242,8 +242,14 @@ static void take_hello(struct peer_conn *c, const struct peer_reply *r)
         peer_tls_bind(c);
 }
 
-/* A node that comes again has given its old connection up, whether we have noticed or not; unless
- * it looks for somebody else: an empty node may stand where one was that it replaces. */
+/* An empty node may stand where one was that it replaces, also one of another cluster. */
+static bool is_same_link(const struct hello *a, const struct hello *b)
+{
+    return a->from == b->from && a->to == b->to && a->channel == b->channel &&
+           memcmp(a->cluster_id, b->cluster_id, sizeof(a->cluster_id)) == 0;
+}
+
+/* A node that comes again has given its old connection up, whether we have noticed or not. */
 static void end_older(struct peer_conn *c)
 {
     struct peers *p = c->peers;
@@ -251,8 +257,7 @@ static void end_older(struct peer_conn *c)
     for (struct queue_node *at = queue_first(&p->incoming); at != NULL; at = next) {
         next = queue_next(&p->incoming, at);
         struct peer_conn *other = container_of(at, struct peer_conn, node);
-        if (other != c && other->state == CONN_UP && other->hello.from == c->hello.from &&
-            other->hello.channel == c->hello.channel && other->hello.to == c->hello.to)
+        if (other != c && other->state == CONN_UP && is_same_link(&other->hello, &c->hello))
             peer_conn_end(other, false, "replaced");
     }
 }
@@ -282,6 +287,19 @@ static void tell_address(struct peer_conn *c, uint64_t node, const struct peer_a
     wake(p);
 }
 
+/* Notes the life and the address of a dialer that has the secret; false: it is an older life. An
+ * empty node does so once it knows its cluster: other clusters use the same node ids. */
+static bool admit(struct peer_conn *c)
+{
+    if (c->peers->identity.node_id == 0)
+        return true;
+    if (!incarnation_is_fresh(c->peers, c->hello.from, c->hello.incarnation))
+        return false;
+    links_dial_now(c->peers, c->hello.from);
+    tell_address(c, c->hello.from, &c->hello.announce, peer_socket_their_host);
+    return true;
+}
+
 static void take_proof(struct peer_conn *c, const struct peer_reply *r)
 {
     struct peers *p = c->peers;
@@ -292,7 +310,7 @@ static void take_proof(struct peer_conn *c, const struct peer_reply *r)
         conn_refuse(c, "wrong secret: all nodes of a cluster need the same cluster-secret");
         return;
     }
-    if (!incarnation_is_fresh(p, c->hello.from, c->hello.incarnation)) {
+    if (!admit(c)) {
         conn_refuse(c, "an older life of this node: its directory was restored from a copy; "
                     "remove it and add the node anew");
         return;
@@ -302,8 +320,6 @@ static void take_proof(struct peer_conn *c, const struct peer_reply *r)
         return;
     end_older(c);
     conn_is_up(c);
-    links_dial_now(p, c->hello.from);
-    tell_address(c, c->hello.from, &c->hello.announce, peer_socket_their_host);
 }
 
 static void take_frame(struct peer_conn *c, struct peer_reply *r)
@@ -720,8 +736,11 @@ void peers_identify(struct peers *p, const struct log_identity *identity)
     for (struct queue_node *at = queue_first(&p->incoming); at != NULL; at = next) {
         next = queue_next(&p->incoming, at);
         struct peer_conn *c = container_of(at, struct peer_conn, node);
-        if (c->state > CONN_WAITS_HELLO && c->hello.to != identity->node_id)
-            peer_conn_end(c, false, "meant for another node");
+        const char *why_not = c->state > CONN_WAITS_HELLO ? objection(p, &c->hello) : NULL;
+        if (why_not != NULL)
+            peer_conn_end(c, false, why_not);
+        else if (c->state == CONN_UP && !admit(c))
+            peer_conn_end(c, false, "an older life");
     }
 }
 

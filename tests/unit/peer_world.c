@@ -40,6 +40,7 @@ void consensus_peer_build(struct consensus *c, uint64_t node, const struct peer_
 void consensus_peer_address(struct consensus *c, uint64_t node, const struct peer_address *address,
                             bool is_guess)
 {
+    c->addresses++;
     c->told = *address;
     c->told_node = node;
     c->is_guess = is_guess;

@@ -14,7 +14,7 @@ struct consensus {
     uint64_t frames, bytes, from;
     struct block *last;
     struct peer_address told;
-    uint64_t told_node;
+    uint64_t told_node, addresses;
     bool is_guess;
     uint32_t level;          /* in force */
     struct peer_build build; /* told last */

@@ -6,6 +6,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "node/wire.h"
+
 #define SECOND UINT64_C(1000000)
 #define AT(slot) .host = "net", .port = (uint16_t)(NET_PORT + (slot))
 
@@ -194,6 +196,32 @@ static void what_an_older_build_cannot_take_it_does_not_take(void **state)
     net_free(n);
 }
 
+/* As after a restore with an older build, while the old cluster still runs. */
+static void an_empty_node_does_not_end_for_the_level_of_another_cluster(void **state)
+{
+    (void)state;
+    struct net *n = three_of(69, 2);
+    net_set_level(n, 3, 2, 2);
+    net_start(n, 3, false);
+    const struct members foreign = {
+        .config = {.incoming = {.count = 1, .node = {5}}}, .next_node = 6, .level = 3};
+    struct buf payload = {0}, frame = {0};
+    members_encode(&foreign, &payload);
+    wire_encode_removed(&frame, 4, buf_bytes(&payload));
+    consensus_receive(net_consensus(n, 3), 5, buf_bytes(&frame));
+    net_run(n, SECOND);
+    assert_false(net_is_outdated(n, 3));
+
+    buf_reset(&frame);
+    wire_encode_introduce(&frame, &(struct wire_introduce){.node = 4}, buf_bytes(&payload));
+    consensus_receive(net_consensus(n, 3), 5, buf_bytes(&frame));
+    net_run(n, SECOND);
+    assert_true(net_is_outdated(n, 3));
+    buf_clear(&payload);
+    buf_clear(&frame);
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -205,6 +233,7 @@ int main(void)
         cmocka_unit_test(a_newer_node_is_added_and_keeps_to_the_level_in_force),
         cmocka_unit_test(a_log_of_a_higher_level_is_not_opened),
         cmocka_unit_test(what_an_older_build_cannot_take_it_does_not_take),
+        cmocka_unit_test(an_empty_node_does_not_end_for_the_level_of_another_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

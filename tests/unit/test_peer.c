@@ -238,6 +238,44 @@ static void an_empty_node_listens_to_whoever_has_the_secret(void **state)
     end_close(&b);
 }
 
+/* After a restore the old cluster may still look for its member there, under the same numbers. */
+static void an_empty_node_keeps_nothing_of_another_cluster(void **state)
+{
+    (void)state;
+    const struct { uint64_t node, incarnation; } foreigners[] = {{5, 5}, {1, 5}, {1, 9}};
+    for (size_t i = 0; i < ARRAY_COUNT(foreigners); i++) {
+        struct end own, foreign, empty;
+        const struct peers_options oo = options(1), oe = options(0);
+        struct peers_options of = options(foreigners[i].node);
+        of.identity.cluster_id[0] ^= 1;
+        of.identity.incarnation = foreigners[i].incarnation;
+        of.announce.port = 99;
+        end_open(&own, &oo);
+        end_open(&foreign, &of);
+        end_open(&empty, &oe);
+        dial_end(&foreign, 4, &empty);
+        RUN_UNTIL(&own, &foreign, foreign.consensus.up[0] == 1 && foreign.consensus.up[1] == 1);
+        dial_end(&own, 4, &empty);
+        RUN_UNTIL(&own, &foreign, own.consensus.up[0] == 1 && own.consensus.up[1] == 1);
+        run_for(&own, &foreign, 20000);
+
+        const struct log_identity now = identity(4);
+        peers_identify(empty.peers, &now);
+        send_text(&foreign, 4, CHANNEL_CONTROL, "follow me");
+        send_text(&foreign, 4, CHANNEL_DATA, "my entries");
+        RUN_UNTIL(&own, &foreign, foreign.consensus.broken[0] + foreign.consensus.broken[1] == 2);
+        assert_int_equal(empty.consensus.frames, 0);
+        assert_int_equal(empty.consensus.addresses, 2); /* of own, on each channel */
+        assert_int_equal(empty.consensus.told.port, oo.announce.port);
+        send_text(&own, 4, CHANNEL_DATA, "welcome");
+        RUN_UNTIL(&own, &foreign, empty.consensus.frames == 1);
+        assert_int_equal(own.consensus.broken[0] + own.consensus.broken[1], 0);
+        end_close(&own);
+        end_close(&foreign);
+        end_close(&empty);
+    }
+}
+
 static void addresses_that_nobody_announces_are_taken_from_the_connection(void **state)
 {
     (void)state;
@@ -429,6 +467,28 @@ static int raw_peer_of(struct end *end, uint32_t version)
 static int raw_peer(struct end *end)
 {
     return raw_peer_of(end, HELLO_VERSION);
+}
+
+static void an_introduction_ends_a_handshake_with_another_cluster(void **state)
+{
+    (void)state;
+    struct end b;
+    const struct peers_options ob = options(0);
+    struct buf hello = {0};
+    char reply[512];
+    end_open(&b, &ob);
+    const int fd = raw_hello(&b, HELLO_VERSION, 3, &hello);
+    assert_true(raw_receive(&b, fd, reply, sizeof(reply), 1) > 0);
+    struct log_identity now = identity(2);
+    now.cluster_id[0] ^= 1;
+    peers_identify(b.peers, &now);
+    struct peers_stats stats;
+    peers_stats(b.peers, &stats);
+    assert_int_equal(stats.strangers, 1); /* before its time is over */
+    assert_true(raw_is_closed(&b, fd));
+    close(fd);
+    buf_clear(&hello);
+    end_close(&b);
 }
 
 /* --- other versions --------------------------------------------------------------------------- */
@@ -638,6 +698,8 @@ int main(void)
         cmocka_unit_test(strangers_are_refused),
         cmocka_unit_test(an_older_life_of_a_node_is_refused),
         cmocka_unit_test(an_empty_node_listens_to_whoever_has_the_secret),
+        cmocka_unit_test(an_empty_node_keeps_nothing_of_another_cluster),
+        cmocka_unit_test(an_introduction_ends_a_handshake_with_another_cluster),
         cmocka_unit_test(addresses_that_nobody_announces_are_taken_from_the_connection),
         cmocka_unit_test(names_are_resolved),
         cmocka_unit_test(clients_at_the_wrong_port_are_told),
