@@ -12,7 +12,9 @@
 #define OPEN_FILES_LOOK 64        /* the same, of a database that is looked through once */
 #define INFO_LOG_BYTES ((size_t)1 << 20)
 #define INFO_LOG_FILES 2
-#define INFO_LOG_WARN 2           /* rocksdb InfoLogLevel::WARN_LEVEL */
+/* InfoLogLevel::FATAL_LEVEL. RocksDB 7.8 aborts at the line after one that it could not write, and
+ * warns just when the disk is full. An error that stops a database comes with its next write. */
+#define INFO_LOG_FATAL 4
 #define MANIFEST_BYTES ((size_t)16 << 20)
 #define MANIFEST_STEP_BYTES ((size_t)64 << 10) /* room taken at a time; left alone 4 MiB */
 #define TABLE_FILE_BYTES ((uint64_t)64 << 20)
@@ -32,7 +34,7 @@ static void set_common_options(rocksdb_options_t *o)
 {
     rocksdb_options_set_max_background_jobs(o, BACKGROUND_JOBS);
     rocksdb_options_set_paranoid_checks(o, 1);
-    rocksdb_options_set_info_log_level(o, INFO_LOG_WARN);
+    rocksdb_options_set_info_log_level(o, INFO_LOG_FATAL);
     rocksdb_options_set_max_log_file_size(o, INFO_LOG_BYTES);
     rocksdb_options_set_keep_log_file_num(o, INFO_LOG_FILES);
     rocksdb_options_set_stats_dump_period_sec(o, 0);

@@ -26,7 +26,7 @@ static struct {
     ino_t file;     /* what that read was of */
     off_t offset;
     bool first_blocks; /* counts no others */
-    bool quota_exceeded;
+    _Atomic int write_error; /* an errno */
     uint64_t free_bytes; /* 0: as much as there is */
 } bad;
 
@@ -67,8 +67,9 @@ ssize_t pread(int fd, void *to, size_t size, off_t offset)
 
 ssize_t write(int fd, const void *from, size_t size)
 {
-    if (bad.quota_exceeded && fd > STDERR_FILENO) {
-        errno = EDQUOT;
+    const int failure = bad.write_error;
+    if (failure != 0 && fd > STDERR_FILENO) {
+        errno = failure;
         return -1;
     }
     return syscall(SYS_write, fd, from, size);
@@ -261,11 +262,40 @@ static void an_exceeded_quota_is_a_full_disk(void **state)
     assert_non_null(kv);
     struct some_rows rows = {0, 10, 1, "", ""};
     const struct kv_ingest ingest = {next_row, &rows, NULL, 0};
-    bad.quota_exceeded = true;
+    bad.write_error = EDQUOT;
     const enum status status = kv_ingest(kv, &ingest, &e);
-    bad.quota_exceeded = false;
+    bad.write_error = 0;
     assert_int_equal(status, STATUS_NO_SPACE);
     take_in(kv, (struct some_rows){0, 10, 1, "", ""}, NULL);
+    kv_close(kv);
+    place_close(&place);
+}
+
+static struct kv_stats stats_of(struct kv *kv)
+{
+    struct kv_stats stats;
+    kv_stats(kv, &stats, NULL);
+    return stats;
+}
+
+/* RocksDB would tell of it in a file on the same disk. */
+static void a_compaction_that_meets_a_full_disk_does_not_end_the_process(void **state)
+{
+    (void)state;
+    struct place place;
+    struct error e;
+    place_open(&place, PLACE_REAL, 1);
+    struct kv *kv = open_state(&place, false, &e);
+    assert_non_null(kv);
+    for (unsigned i = 0; i < 2; i++)
+        take_in(kv, (struct some_rows){i, 100, 2, "", ""}, NULL);
+    bad.write_error = ENOSPC;
+    assert_true(kv_compact_step(kv));
+    for (int i = 0; i < 30000 && !stats_of(kv).background_error; i++)
+        usleep(1000);
+    bad.write_error = 0;
+    assert_true(stats_of(kv).background_error);
+    take_in(kv, (struct some_rows){100, 110, 1, "", ""}, NULL);
     kv_close(kv);
     place_close(&place);
 }
@@ -409,6 +439,7 @@ int main(void)
         cmocka_unit_test(a_block_that_cannot_be_read_hides_no_row),
         cmocka_unit_test(a_bit_that_changed_hides_no_row),
         cmocka_unit_test(an_exceeded_quota_is_a_full_disk),
+        cmocka_unit_test(a_compaction_that_meets_a_full_disk_does_not_end_the_process),
         cmocka_unit_test(a_disk_without_room_for_its_opening_is_said_so),
         cmocka_unit_test(a_log_ends_where_it_ended_or_is_refused),
         cmocka_unit_test(a_log_is_right_or_refused_whatever_read_fails),
