@@ -78,6 +78,11 @@ bool kv_compact_step(struct kv *kv)
     return kv->ops->compact_step == NULL || kv->ops->compact_step(kv);
 }
 
+enum status kv_hold_compactions(struct kv *kv, bool holds, struct error *e)
+{
+    return kv->ops->hold_compactions == NULL ? STATUS_OK : kv->ops->hold_compactions(kv, holds, e);
+}
+
 enum status kv_give_back(struct kv *kv, const struct kv_range *ranges, size_t count,
                          enum kv_pace pace, struct error *e)
 {

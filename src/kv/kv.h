@@ -25,6 +25,7 @@ struct kv_options {
     size_t write_buffer_bytes; /* WAL databases: rows held in memory; 0 = 4 MiB */
     size_t block_cache_bytes;  /* 0 = 8 MiB */
     uint32_t open_files;       /* table files that stay open; 0 = 512, read-only 64 */
+    uint64_t hold_below_bytes; /* with less free space it opens as after kv_hold_compactions() */
     bool wal;
     bool create_if_missing; /* else STATUS_NOT_FOUND */
     bool read_only;         /* changes nothing on disk, not even by opening */
@@ -143,6 +144,10 @@ enum status kv_give_back(struct kv *kv, const struct kv_range *ranges, size_t co
 /* Asks for compactions that move each file one level down; at the last level tombstones go with
  * their rows. Does not wait for them. false: others are still under way, ask again. */
 bool kv_compact_step(struct kv *kv);
+
+/* While they are held no compaction begins, asked for or not. A change writes some kilobytes. By
+ * the thread that ingests. State DB only. */
+enum status kv_hold_compactions(struct kv *kv, bool holds, struct error *e) MUST_CHECK;
 
 /* A copy that can be opened, in a directory that must not exist yet, by hard links where that is
  * possible. Whole and durable when it returns STATUS_OK. */

@@ -170,7 +170,8 @@ static enum status open_trash(struct disk *d, struct kv_rocks *k, struct error *
 
 /* The distribution's RocksDB ends the process by an assertion where the files that it makes at its
  * opening find no room: some small ones, and a table of the rows in its log. */
-static enum status look_for_room(struct disk *d, const struct kv_rocks *k, struct error *e)
+static enum status look_for_room(struct disk *d, struct kv_rocks *k, uint64_t hold_below_bytes,
+                                 struct error *e)
 {
     struct buf names = {0};
     uint64_t needed = OPEN_BYTES, free_bytes = 0;
@@ -193,6 +194,9 @@ static enum status look_for_room(struct disk *d, const struct kv_rocks *k, struc
     if (status == STATUS_OK && free_bytes < needed)
         status = fail(e, STATUS_NO_SPACE, "%.200s: the disk is full: %" PRIu64 " bytes are free, "
                       "%" PRIu64 " are needed to open it; make room", k->path, free_bytes, needed);
+    k->holds_compactions = free_bytes < hold_below_bytes;
+    if (k->holds_compactions)
+        rocksdb_options_set_disable_auto_compactions(k->options, 1);
     return status;
 }
 
@@ -242,7 +246,7 @@ enum status kv_rocks_open(struct disk *d, const struct kv_options *options, stru
     if (status == STATUS_OK && !k->wal && !k->read_only)
         status = open_trash(d, k, e);
     if (status == STATUS_OK && !k->read_only)
-        status = look_for_room(d, k, e);
+        status = look_for_room(d, k, options->hold_below_bytes, e);
     if (status == STATUS_OK)
         status = open_database(k, e);
     if (status == STATUS_OK && !k->wal && !k->read_only)
@@ -467,6 +471,19 @@ static bool rocks_compact_step(struct kv *kv)
     rocksdb_suggest_compact_range(k->db, NULL, 0, NULL, 0, &text);
     rocksdb_free(text); /* a hint: what is wrong with the files is told by who needs them */
     return true;
+}
+
+static enum status rocks_hold_compactions(struct kv *kv, bool holds, struct error *e)
+{
+    struct kv_rocks *k = rocks_of(kv);
+    CHECK(!k->wal);
+    if (holds == k->holds_compactions)
+        return STATUS_OK;
+    const char *const name = "disable_auto_compactions", *const value = holds ? "true" : "false";
+    char *text = NULL;
+    rocksdb_set_options(k->db, 1, &name, &value, &text);
+    k->holds_compactions = holds; /* it is in force before RocksDB writes it down */
+    return rocks_failed(k->path, text, e);
 }
 
 /* The path of a file to be ingested. */
@@ -731,6 +748,7 @@ static const struct kv_ops rocks_ops = {
     .drop_range = rocks_drop_range,
     .ingest = rocks_ingest,
     .compact_step = rocks_compact_step,
+    .hold_compactions = rocks_hold_compactions,
     .give_back = rocks_give_back,
     .checkpoint = rocks_checkpoint,
     .stats = rocks_stats,

@@ -18,7 +18,7 @@ struct kv_rocks {
     struct kv base;
     struct disk *disk;
     char path[DISK_PATH_MAX];
-    bool wal, read_only;
+    bool wal, read_only, holds_compactions;
     size_t write_buffer_bytes;
     rocksdb_t *db;
     rocksdb_column_family_handle_t *family;

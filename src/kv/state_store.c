@@ -23,6 +23,7 @@ struct state_store {
     uint64_t generation;
     size_t block_cache_bytes;
     uint32_t open_files;
+    uint64_t hold_below_bytes;
     char dir[DISK_PATH_MAX]; /* .../state */
     char current[DISK_PATH_MAX];
     char incoming[DISK_PATH_MAX];
@@ -88,7 +89,7 @@ static enum status open_generation(struct state_store *s, uint64_t generation, b
         return status;
     const struct kv_options options = {
         .path = path, .create_if_missing = create, .block_cache_bytes = s->block_cache_bytes,
-        .open_files = s->open_files};
+        .open_files = s->open_files, .hold_below_bytes = s->hold_below_bytes};
     return kv_open(s->disk, &options, &s->kv, e);
 }
 
@@ -141,6 +142,7 @@ enum status state_store_open(const struct state_store_options *options, struct s
     s->disk = options->disk;
     s->block_cache_bytes = options->block_cache_bytes;
     s->open_files = options->open_files;
+    s->hold_below_bytes = options->hold_below_bytes;
     *store = NULL;
     enum status status = set_paths(s, options, e);
     if (status == STATUS_OK)

@@ -25,6 +25,7 @@ struct state_store_options {
     const char *dir;          /* of the node */
     size_t block_cache_bytes; /* 0 = 8 MiB */
     uint32_t open_files;      /* as in kv_options */
+    uint64_t hold_below_bytes; /* the same */
 };
 
 /* Opens the current generation, or makes the first, empty one. STATUS_CORRUPT: the generation is

@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/panic.h"
+#include "keyspace/graveyard.h"
 #include "kv/disk.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
@@ -23,7 +24,7 @@
 #define PRESSED_US 10000      /* a look at the cache while apply waits for it */
 #define SLICE_PAUSE_US 1000   /* between slices of the cache's own work */
 #define RANGES_US 1000000     /* dropped ranges, and the memory of their rows, wait no longer */
-#define KEPT_SHARE 4          /* this part of disk-reserve stays free of flushes */
+#define KEPT_SHARE 4          /* this part of disk-reserve stays free of flushes, compactions */
 #define WARM_AFTER_US 5000000 /* who has just started has other things to do */
 /* A flush starts at this part of the cache's size: a key that changes often is then written once.
  * With a quarter MSET was 12 % slower, and memory the same. */
@@ -51,12 +52,9 @@ static uint64_t free_space(const struct shard_options *o, uint64_t unknown)
 }
 
 /* A flush that fills the disk would take the log with it. */
-static bool has_room(struct flush *f)
+static bool has_room(struct flush *f, uint64_t free_bytes, size_t bytes)
 {
-    const struct shard_options *o = &f->shard->o;
-    const uint64_t free_bytes = free_space(o, UINT64_MAX); /* the flush itself will tell */
-    const size_t bytes = cache_cut_bytes(f->cut);
-    if (free_bytes >= bytes + o->disk_reserve / KEPT_SHARE)
+    if (free_bytes >= bytes + f->shard->o.disk_reserve / KEPT_SHARE)
         return true;
     f->status = fail(&f->error, STATUS_NO_SPACE, "%" PRIu64 " bytes are free, the flush may take "
                      "%zu", free_bytes, bytes);
@@ -68,6 +66,34 @@ static struct kv_stats stats_of(struct kv *kv)
     struct kv_stats stats;
     kv_stats(kv, &stats, NULL);
     return stats;
+}
+
+/* Most compactions of a larger state write no more than those of one level; to wait for room for
+ * the largest would stop them while clients still add data. RocksDB allocates a file's space before
+ * it knows how much of it is needed. */
+uint64_t shard_compaction_room(uint64_t disk_reserve, uint64_t live_bytes)
+{
+    const uint64_t kept = disk_reserve / KEPT_SHARE, output = MIN(live_bytes, KV_ONE_LEVEL_BYTES);
+    return disk_reserve == 0 ? 0 : kept + output + MIN(output, kept);
+}
+
+static bool compaction_fits(const struct shard_options *o, uint64_t free_bytes, uint64_t live_bytes)
+{
+    return free_bytes >= shard_compaction_room(o->disk_reserve, live_bytes);
+}
+
+static void hold_compactions(struct kv *kv, bool holds)
+{
+    struct error e;
+    if (kv_hold_compactions(kv, holds, &e) != STATUS_OK)
+        log_warn("flush", "cannot write the state's options", "error=\"%s\"", e.text);
+}
+
+/* Also where free space cannot be told: files would gather without end. */
+static void release_compactions(const struct shard_options *o, struct kv *kv, uint64_t live_bytes)
+{
+    if (compaction_fits(o, free_space(o, UINT64_MAX), live_bytes))
+        hold_compactions(kv, false);
 }
 
 /* Ranges are those of the graveyard: numbers that nobody uses any more. */
@@ -83,8 +109,14 @@ static void give_back(const struct flush *f, const struct kv_ingest *ingest)
 static void work(struct job *job)
 {
     struct flush *f = container_of(job, struct flush, job);
-    if (!has_room(f))
+    const struct shard_options *o = &f->shard->o;
+    const uint64_t free_bytes = free_space(o, UINT64_MAX); /* the flush itself will tell */
+    const size_t bytes = cache_cut_bytes(f->cut);
+    if (!has_room(f, free_bytes, bytes))
         return;
+    /* A new file may start a compaction, and that would fill the disk as well. */
+    if (!compaction_fits(o, free_bytes - bytes, MIN(f->live_bytes, f->state_bytes + bytes)))
+        hold_compactions(f->kv, true);
     struct kv_ingest ingest = {.next = next_row, .context = f};
     ingest.ranges = cache_cut_ranges(f->cut, &ingest.range_count);
     f->status = kv_ingest(f->kv, &ingest, &f->error);
@@ -93,7 +125,9 @@ static void work(struct job *job)
     const struct kv_stats stats = stats_of(f->kv);
     f->state_bytes = stats.disk_bytes;
     f->state_rows = stats.rows_estimate;
-    f->free_bytes = free_space(&f->shard->o, 0); /* a compaction can wait */
+    f->free_bytes = free_space(o, 0); /* a compaction can wait */
+    if (f->status == STATUS_OK)
+        release_compactions(o, f->kv, MIN(f->live_bytes, f->state_bytes));
 }
 
 /* --- in the data loop ------------------------------------------------------------------------- */
@@ -124,6 +158,12 @@ static void done(struct job *job)
     s->last_flush_ms = (now_us - f->started_us) / 1000;
 }
 
+/* Rows of graves have no tombstones yet: a compaction would write them again. */
+static uint64_t live_bytes_of(struct shard *s)
+{
+    return graveyard_count(s->keyspace) == 0 ? keyspace_used_bytes(s->keyspace) : UINT64_MAX;
+}
+
 static void start(struct shard *s)
 {
     struct flush *f = &s->flush;
@@ -136,6 +176,8 @@ static void start(struct shard *s)
         .index = s->applied_index,
         .term = s->applied_term,
         .started_us = s->now_us,
+        .state_bytes = s->state_bytes,
+        .live_bytes = live_bytes_of(s),
         .is_short_of_space = s->space_own != SPACE_PLENTY,
     };
     s->flushed_us = s->now_us;
@@ -189,6 +231,7 @@ void flush_open(struct shard *s)
     s->durable_term = s->applied_term;
     s->durable_due = s->applied_index > 0;
     s->state_bytes = stats_of(state_store_kv(s->o.store)).disk_bytes;
+    release_compactions(&s->o, state_store_kv(s->o.store), MIN(live_bytes_of(s), s->state_bytes));
     s->shrink = (struct shrink){.peak_bytes = keyspace_used_bytes(s->keyspace)};
     s->purging = true; /* what an earlier life left */
 }

@@ -192,6 +192,9 @@ bool shard_flush(struct shard *s);
 /* The same at the end of this iteration: for a caller that may run within an entry. */
 void shard_want_flush(struct shard *s);
 
+/* The free space below which the store's compactions are held, where so many bytes of it live. */
+uint64_t shard_compaction_room(uint64_t disk_reserve, uint64_t live_bytes);
+
 /* --- for INFO and the like -------------------------------------------------------------------- */
 
 #define SHARD_LOADING_TEXT "LOADING Redis is loading the dataset in memory"

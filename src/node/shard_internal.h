@@ -63,9 +63,10 @@ struct flush {
     struct shard *shard;
     struct kv *kv;
     struct cache_cut *cut; /* NULL: none runs */
-    uint64_t index, term, started_us, state_bytes; /* the last: of the files behind it */
+    uint64_t index, term, started_us, state_bytes; /* the last: of the files, before and after */
     bool is_short_of_space; /* when it began */
     uint64_t free_bytes; /* of the disk after it; UINT64_MAX: not watched */
+    uint64_t live_bytes; /* of keys and values in it; UINT64_MAX: graves were left */
     uint64_t tombstones; /* that it wrote */
     uint64_t state_rows; /* after it; an estimate */
     enum status status;
@@ -81,7 +82,6 @@ struct purge {
 
 /* Compactions after deletions (shrink.c). */
 struct shrink {
-    uint64_t live_bytes; /* of keys and values at the last flush; UINT64_MAX: graves were left */
     uint64_t peak_bytes; /* the most since compactions were last asked for */
     uint64_t tombstones; /* flushed since then */
     uint64_t step_us;

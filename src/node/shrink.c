@@ -10,7 +10,6 @@
 
 #include "node/shard_internal.h"
 
-#include "keyspace/graveyard.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
 #include "node/wire.h"
@@ -21,9 +20,6 @@
 
 void shrink_flush_begins(struct shard *s)
 {
-    /* Rows of graves have no tombstones yet: a compaction would write them again. */
-    const bool is_known = graveyard_count(s->keyspace) == 0;
-    s->shrink.live_bytes = is_known ? keyspace_used_bytes(s->keyspace) : UINT64_MAX;
     s->shrink.peak_bytes = MAX(s->shrink.peak_bytes, keyspace_used_bytes(s->keyspace));
 }
 
@@ -31,14 +27,14 @@ void shrink_flush_ended(struct shard *s, const struct flush *f)
 {
     struct shrink *k = &s->shrink;
     const bool has_halved =
-        k->live_bytes <= k->peak_bytes / 2 && k->peak_bytes - k->live_bytes >= DELETED_BYTES_MIN;
-    const uint64_t output_bytes = MIN(MIN(k->live_bytes, s->state_bytes), KV_COMPACTION_BYTES);
+        f->live_bytes <= k->peak_bytes / 2 && k->peak_bytes - f->live_bytes >= DELETED_BYTES_MIN;
+    const uint64_t output_bytes = MIN(MIN(f->live_bytes, s->state_bytes), KV_COMPACTION_BYTES);
     const bool has_room = f->free_bytes >= output_bytes + s->o.disk_reserve;
-    if (k->live_bytes == UINT64_MAX || !has_room) {
+    if (f->live_bytes == UINT64_MAX || !has_room) {
         k->steps_left = 0;
     } else if (has_halved || s->space_own != SPACE_PLENTY) {
         k->steps_left = KV_LEVELS - 1;
-        k->peak_bytes = k->live_bytes;
+        k->peak_bytes = f->live_bytes;
     }
     k->tombstones += f->tombstones;
     if (has_room && k->tombstones >= MAX(f->state_rows / 2, TOMBSTONES_MIN))

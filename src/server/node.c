@@ -237,6 +237,7 @@ static enum status open_stores(struct node *n, struct log_recovered *recovered, 
         .open_files = n->options.log_files};
     const struct state_store_options state = {
         .disk = disk_real(), .dir = n->config->dir, .open_files = n->options.state_files,
+        .hold_below_bytes = shard_compaction_room((uint64_t)n->config->disk_reserve, UINT64_MAX),
         .block_cache_bytes = MAX((size_t)n->config->cache_size / BLOCK_CACHE_SHARE,
                                  BLOCK_CACHE_MIN)};
     enum status status = log_store_open(&log, &n->log, recovered, e);

@@ -305,6 +305,48 @@ def a_full_disk_is_left_by_deleting_few_large_keys_among_many():
         assert len(node.call("KEYS", "small:*")) == 100000
 
 
+def wait_flushed(node):
+    end, applied = time.monotonic() + 30, int(node.info("raft")["raft_last_applied"])
+    while int(node.info("raft")["raft_durable_applied"]) < applied:
+        assert time.monotonic() < end, node.log_tail()
+        time.sleep(0.01)
+
+
+@needs_mounts
+def compactions_wait_for_room_also_after_a_restart():
+    cluster = Cluster(count=1, namespaces=False, options=SMALL + ["--log-keep", "1mb", "--flush-interval", "1"])
+    node = cluster.nodes[0]
+    with SmallDisk(node.home, 1000) as disk, cluster:
+        cluster.form()
+        acknowledged, refused = fill(node, 0, 1600)
+        assert refused is None, refused
+        wait_flushed(node)
+        disk.settle()
+        disk.take(100)  # deletions are taken; a compaction writes 150
+        tables = set(node.tables())
+        for _ in range(2):
+            for _ in range(5):  # files, of which four start one
+                assert node.call("DEL", *("fill:%d" % acknowledged.pop() for _ in range(10))) == 10
+                wait_flushed(node)
+                for _ in range(40):
+                    assert disk.free() > 64 << 20, node.tables()
+                    time.sleep(0.005)
+            node.kill()
+            node.start()
+            cluster.wait_ready(node)
+        assert tables < set(node.tables())
+
+        disk.give()
+        wait_written(node, 10)
+        wait_flushed(node)
+        end = time.monotonic() + 60
+        while len(node.tables()) >= 10:
+            assert time.monotonic() < end, node.tables()
+            time.sleep(0.1)
+        assert_all_there(node, acknowledged[::20])
+        cluster.check_logs()
+
+
 @needs_mounts
 def a_disk_that_fills_while_the_log_is_given_back_does_not_end_the_node():
     """Sizes at which the reserve is reached while RocksDB writes what stays of the log anew."""
@@ -401,7 +443,7 @@ def a_reserve_that_is_not_there_stops_writes_alone():
 TESTS = [
     a_full_disk_refuses_writes_and_loses_nothing, a_leader_with_a_full_disk_hands_over_and_catches_up_later,
     a_full_disk_is_left_by_deleting, three_full_disks_are_left_by_deleting,
-    a_full_disk_is_left_by_deleting_few_large_keys_among_many,
+    a_full_disk_is_left_by_deleting_few_large_keys_among_many, compactions_wait_for_room_also_after_a_restart,
     a_disk_that_fills_while_the_log_is_given_back_does_not_end_the_node,
     two_full_disks_of_three_refuse_writes_until_there_is_room, a_reserve_that_is_not_there_stops_writes_alone,
 ]
