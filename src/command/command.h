@@ -112,7 +112,7 @@ struct exec {
     struct long_read *long_read;     /* it was: what is left for a worker */
     bool is_taken;                   /* it was long: the rest of this run is of no matter */
     bool is_in_worker;               /* this is that run */
-    bool is_rehearsal;               /* rehearsal.h */
+    struct rehearsal *rehearsal;     /* this run is one (rehearsal.h); or NULL */
     struct acl *acl;                 /* all users (acl_user.h); NULL: nobody asks for rights */
 };
 
@@ -142,6 +142,7 @@ struct command {
     const char *reads_like;    /* a write that reads such rows: what is rehearsed in its stead, with
                                   $1 to $9 for its arguments, $2+ for all from one on. NULL: none */
     bool reads_much;           /* they may be many: that is done before it goes into the log */
+    bool has_patterns;         /* an argument with a '*' makes it read keys that it does not name */
     const char *group;         /* "string", "generic", "connection" ... */
     const char *since, *complexity, *summary;
     const char *tips;          /* apart by spaces; NULL: none */

@@ -46,7 +46,7 @@ bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
         return true;
     if (x->long_rows == 0 || work < x->long_rows || x->in_script)
         return false;
-    if (x->is_rehearsal)
+    if (x->rehearsal != NULL)
         return x->is_taken = true;
     const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
     struct view *view = view_of_keys(x, DIRTY_ROWS + (is_in_memory ? rows : work) / 2);
@@ -79,7 +79,7 @@ bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
 
 bool long_read_takes_lookups(struct exec *x, uint64_t rows, uint64_t bytes)
 {
-    return (x->is_rehearsal || !cache_has_all(keyspace_cache(x->keyspace))) &&
+    return (x->rehearsal != NULL || !cache_has_all(keyspace_cache(x->keyspace))) &&
            long_read_takes(x, rows, bytes);
 }
 

@@ -10,16 +10,22 @@
 #include "command/settings.h"
 #include "keyspace/view.h"
 
+#define ROWS_BYTES_MAX ((size_t)8 << 20) /* it keeps the rows that it has read */
+
 struct rehearsal {
+    bool (*is_wanted)(void *context);
+    void *context;
     const struct command *command;
     struct settings settings;
     uint8_t hash_key[SIPHASH_KEY_SIZE];
-    uint64_t seed;
+    uint64_t seed, store_version;
+    struct buf rows; /* cache_record() */
+    uint32_t tag;
     uint32_t db, level, arg_count;
     struct bytes args[]; /* their bytes follow */
 };
 
-struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed)
+struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed, uint32_t tag)
 {
     CHECK(x->command->walks);
     size_t size = sizeof(struct rehearsal) + x->arg_count * sizeof(struct bytes);
@@ -29,6 +35,8 @@ struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed)
     *r = (struct rehearsal){.command = x->command,
                             .settings = *x->settings,
                             .seed = seed,
+                            .store_version = cache_store_version(keyspace_cache(x->keyspace)),
+                            .tag = tag,
                             .db = x->db,
                             .level = x->level,
                             .arg_count = x->arg_count};
@@ -42,7 +50,7 @@ struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed)
     return r;
 }
 
-static void run_on(const struct rehearsal *r, struct keyspace *keyspace)
+static void run_on(struct rehearsal *r, struct keyspace *keyspace)
 {
     struct prng chance;
     struct arena arena;
@@ -62,24 +70,50 @@ static void run_on(const struct rehearsal *r, struct keyspace *keyspace)
         .level = r->level,
         .made_max = LONG_READ_BYTES,
         .long_rows = LONG_READ_ROWS,
-        .is_rehearsal = true,
+        .rehearsal = r,
     };
     r->command->run(&x);
     arena_clear(&arena);
     buf_clear(&out);
 }
 
-void rehearsal_run(struct rehearsal *r, struct kv *state)
+void rehearsal_run(struct rehearsal *r, struct kv *state, bool (*is_wanted)(void *context),
+                   void *context)
 {
+    r->is_wanted = is_wanted;
+    r->context = context;
     struct keyspace *keyspace = view_stored(state, r->hash_key);
     if (keyspace == NULL)
         return;
+    cache_resize(keyspace_cache(keyspace), ROWS_BYTES_MAX); /* without a size it lacks no row */
+    cache_record(keyspace_cache(keyspace), &r->rows);
     if (r->db < keyspace_database_count(keyspace))
         run_on(r, keyspace);
     view_stored_close(keyspace);
 }
 
+bool rehearsal_goes_on(const struct exec *x)
+{
+    if (x->rehearsal == NULL)
+        return true;
+    struct cache_stats stats;
+    cache_stats(keyspace_cache(x->keyspace), &stats);
+    return !x->is_taken && stats.bytes < ROWS_BYTES_MAX && stats.passed < LONG_READ_ROWS &&
+           x->rehearsal->is_wanted(x->rehearsal->context);
+}
+
+uint64_t rehearsal_hand_over(const struct rehearsal *r, struct keyspace *to)
+{
+    return cache_take_recorded(keyspace_cache(to), buf_bytes(&r->rows), r->store_version);
+}
+
+uint32_t rehearsal_tag(const struct rehearsal *r)
+{
+    return r->tag;
+}
+
 void rehearsal_free(struct rehearsal *r)
 {
+    buf_clear(&r->rows);
     free(r);
 }

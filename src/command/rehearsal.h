@@ -14,11 +14,19 @@
 struct kv;
 struct rehearsal;
 
-/* Of x's command, arguments, database, settings and level, which are copied. It draws by seed. */
-struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed);
+/* Of x's command, arguments, database, settings and level, which are copied. It draws by seed.
+ * tag is the caller's. */
+struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed, uint32_t tag);
+uint32_t rehearsal_tag(const struct rehearsal *r);
 /* By any thread, on a snapshot of the state store. It ends early where the read is a long one
- * (long_read.h), or makes as much as one. */
-void rehearsal_run(struct rehearsal *r, struct kv *state);
+ * (long_read.h), or makes as much as one; one that goes from key to key also by is_wanted. */
+void rehearsal_run(struct rehearsal *r, struct kv *state, bool (*is_wanted)(void *context),
+                   void *context);
+/* Before each such key; true where x is no rehearsal. */
+bool rehearsal_goes_on(const struct exec *x);
+/* Behind the run, to the keyspace that it was made of: the rows that it has looked up, as far as
+ * they still count. Returns how many were lacking there. */
+uint64_t rehearsal_hand_over(const struct rehearsal *r, struct keyspace *to);
 void rehearsal_free(struct rehearsal *r);
 
 #endif

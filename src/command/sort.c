@@ -14,6 +14,7 @@
 #include "command/acl_user.h"
 #include "command/list.h"
 #include "command/long_read.h"
+#include "command/rehearsal.h"
 #include "command/room.h"
 #include "command/table.h"
 #include "command/zset.h"
@@ -212,7 +213,7 @@ static bool look_up(struct exec *x, struct bytes pattern, struct bytes value, st
     *found = value;
     if (searched_size(pattern) == 1 && *bytes_data(pattern) == '#')
         return true;
-    if (!has_star(pattern))
+    if (!has_star(pattern) || !rehearsal_goes_on(x))
         return false;
     const uint8_t *text = pattern.data;
     const size_t star = (size_t)((const uint8_t *)memchr(text, '*', pattern.size) - text);
@@ -227,7 +228,8 @@ static bool look_up(struct exec *x, struct bytes pattern, struct bytes value, st
     object_open(x->keyspace, x->db, buf_bytes(&name), &o);
     if (arrow < pattern.size && o.type == TYPE_HASH) {
         is_there = object_get(&o, SPACE_FIELD, bytes_from(pattern, arrow + 2), found);
-    } else if (arrow == pattern.size && o.type == TYPE_STRING) {
+    } else if (arrow == pattern.size && o.type == TYPE_STRING &&
+               (x->rehearsal == NULL || room_has(x, o.size_bytes))) {
         *found = object_string(&o);
         is_there = true;
     }
@@ -382,10 +384,12 @@ static void store_result(struct exec *x, const struct sorting *s)
     reply_int64(x, (int64_t)size);
 }
 
-/* A worker does not have the keys that patterns name. */
+/* The view of a long read does not have the keys that patterns name. */
 static bool is_long(struct exec *x, const struct sorting *s, const struct object *o)
 {
-    return s->by == 0 && s->get_count == 0 && long_read_takes_part(x, o, object_count(o));
+    const bool loads_part = s->unsorted && o->type != TYPE_SET && s->limit >= 0;
+    return (x->rehearsal != NULL || (s->by == 0 && s->get_count == 0)) &&
+           long_read_takes_part(x, o, loads_part ? (uint64_t)s->limit : object_count(o));
 }
 
 static void sort_key(struct exec *x, bool may_store)
@@ -408,7 +412,7 @@ static void sort_key(struct exec *x, bool may_store)
         return;
     if (!s.unsorted && !sort_elements(x, &s))
         return;
-    if (s.store > 0)
+    if (s.store > 0 && x->rehearsal == NULL)
         store_result(x, &s);
     else
         reply_result(x, &s);
@@ -420,10 +424,10 @@ static void sort(struct exec *x)
     sort_key(x, true);
 }
 
-/* SORT_RO: the same without STORE */
+/* SORT_RO: the same without STORE. It is also what rehearses one with it. */
 static void sort_ro(struct exec *x)
 {
-    sort_key(x, false);
+    sort_key(x, x->rehearsal != NULL);
 }
 
 const struct command sort_commands[] = {
@@ -433,12 +437,14 @@ const struct command sort_commands[] = {
          KEY_UNKNOWN(KEY_OW | KEY_UPDATE, .note = NOTE_SORT_STORE)},
      .acl = ACL_SET | ACL_SORTEDSET | ACL_LIST | ACL_DANGEROUS, .group = "generic",
          .since = "1.0.0", .complexity = "O(N+M*log(M))",
-     .makes_much = 1,
+     .makes_much = 1, .walks = true, .has_patterns = true,
+     .reads_like = "sort_ro $1+", .reads_much = true,
      .summary = "Sorts a list, set or sorted set; may store the result."},
     {.name = "sort_ro", .run = sort_ro, .arity = -2, .flags = CMD_READ | CMD_MOVABLE_KEYS,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS), KEY_UNKNOWN(KEY_RO | KEY_ACCESS, .note = NOTE_SORT_BY)},
      .acl = ACL_SET | ACL_SORTEDSET | ACL_LIST | ACL_DANGEROUS, .group = "generic",
          .since = "7.0.0", .complexity = "O(N+M*log(M))",
+     .walks = true, .has_patterns = true,
      .summary = "Sorts a list, set or sorted set, without storing."},
     {.name = NULL},
 };

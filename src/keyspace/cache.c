@@ -194,6 +194,10 @@ struct row *row_load(struct cache *c, struct bytes key, uint32_t hash)
     if (!is_there && !is_asked_again(c, hash))
         return NULL;
     const struct bytes value = is_there ? buf_bytes(&c->loaded) : BYTES_NONE;
+    if (is_there && c->record != NULL) {
+        buf_append_sized(c->record, key);
+        buf_append_sized(c->record, value);
+    }
     struct row *row = row_keep(c, key, hash, value.size);
     row->is_absent = !is_there;
     if (value.size > 0)
@@ -289,6 +293,24 @@ void cache_take(struct cache *c, struct bytes key, const struct bytes *value,
         memcpy(row_value(row), value->data, value->size);
     if (!row->is_absent)
         cache_note_read(c, hash);
+}
+
+void cache_record(struct cache *c, struct buf *rows)
+{
+    c->record = rows;
+}
+
+uint64_t cache_take_recorded(struct cache *c, struct bytes rows, uint64_t store_version)
+{
+    const uint64_t before = c->misses;
+    struct reader rest;
+    reader_init(&rest, rows);
+    while (reader_left(&rest) > 0) {
+        const struct bytes key = reader_sized(&rest), value = reader_sized(&rest);
+        CHECK(!rest.failed);
+        cache_take(c, key, &value, store_version);
+    }
+    return c->misses - before;
 }
 
 /* --- changing -------------------------------------------------------------------------------- */
@@ -595,6 +617,7 @@ void cache_stats(const struct cache *c, struct cache_stats *stats)
         .misses = c->misses,
         .evictions = c->evictions,
         .passed = c->passed,
+        .gaps_passed = c->gaps.passed,
         .rows = c->table.count,
         .bytes = c->bytes,
         .dirty_rows = c->level.dirty_count,

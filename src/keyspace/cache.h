@@ -82,6 +82,10 @@ uint64_t cache_store_version(const struct cache *c);
  * it still counts. */
 void cache_take(struct cache *c, struct bytes key, const struct bytes *value,
                 uint64_t store_version);
+/* From now on each row that cache_get() finds in the store is appended to *rows. */
+void cache_record(struct cache *c, struct buf *rows);
+/* cache_take() of what another cache on the same store has recorded. Returns how many it kept. */
+uint64_t cache_take_recorded(struct cache *c, struct bytes rows, uint64_t store_version);
 
 /* Key and value are copied. value may be borrowed from this very row. */
 void cache_put(struct cache *c, struct bytes key, struct bytes value);
@@ -230,6 +234,7 @@ bool cache_is_pressed(const struct cache *c);
 struct cache_stats {
     uint64_t hits, misses, evictions;
     uint64_t passed; /* deleted rows that walks came over, here and in the store */
+    uint64_t gaps_passed; /* stretches of them that took one step */
     size_t rows, bytes, dirty_rows, dirty_bytes, frozen_bytes, size_bytes;
     size_t ranges; /* that should be flushed soon: of cache_del_range(), or very many */
 };

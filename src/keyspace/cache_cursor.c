@@ -516,6 +516,7 @@ static void pass_gap(struct cache_cursor *cursor, struct stretch *s)
                                        : gaps_before(gaps, &cursor->gaps, here);
     if (gap == NULL)
         return;
+    gaps->passed++;
     const bool keeps_below = is_below_behind(cursor, gap);
     const uint64_t below_passed = cursor->below_passed;
     start_at(cursor, is_forward ? gap_to(gap) : gap_from(gap), is_forward);

@@ -123,6 +123,7 @@ struct cache {
     size_t savepoint_bytes; /* since the outermost */
     size_t savepoint_made, savepoint_peak; /* cache_savepoint_peak() */
     struct buf loaded; /* the last value read from the store */
+    struct buf *record; /* see cache_record(); or NULL */
     struct queue views; /* that are open */
     bool read_only;
     void (*before_cut)(void *context);

@@ -26,6 +26,7 @@ struct gaps {
     struct gap **all;
     size_t count;
     uint64_t changes;
+    uint64_t passed; /* by walks */
 };
 
 /* Of a walk: the next gap on its way, so that a step costs one comparison. Zeros at its start and

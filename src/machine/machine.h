@@ -115,14 +115,16 @@ struct entry_missing machine_tell_entry_missing(struct machine *m, struct bytes 
 struct cold_walks {
     bool (*take)(void *context, struct rehearsal *r); /* false: no more */
     void *context;
-    uint32_t number; /* a read with the same one draws the same elements */
+    uint32_t number; /* a read with the same one draws the same elements; 0: of writes */
     bool of_large_writes; /* those with machine_reads_much() alone; false: all others */
 };
-/* A write that may walk over many rows. command may be NULL. */
-bool machine_reads_much(const struct command *command);
+/* A write that may come to many rows which it does not name. command, that of r, may be NULL. */
+bool machine_reads_much(struct machine *m, const struct command *command, const struct request *r);
 void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks);
 void machine_tell_entry_walks(struct machine *m, struct bytes payload,
                               const struct cold_walks *walks);
+/* It has run: its rows go into the cache. Not across machine_reload(). */
+void machine_rehearsed(struct machine *m, const struct rehearsal *r);
 
 void machine_reader_record(struct waiter *reader, void *record);
 void machine_reader_drop(struct machine *m, struct waiter *reader);

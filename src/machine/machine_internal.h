@@ -119,6 +119,9 @@ static inline bool ahead_walks(const struct command *command)
 /* machine_tell_missing() of a REQ_COMMAND; the arena stays as it is. Returns ahead_walks(). */
 bool missing_of_command(struct machine *m, const struct request *r,
                         const struct missing_rows *missing);
+/* The same with its command and keys at hand. Elements are told once their key is there. */
+void missing_of_keys(struct keyspace *k, const struct command *command, const struct request *r,
+                     const struct key_list *keys, const struct missing_rows *missing);
 /* Nothing is fetched for it. */
 bool missing_is_passed_over(const struct command *command, const struct request *r);
 /* By which a read draws that was rehearsed under this number, and its rehearsal. */

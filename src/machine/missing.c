@@ -23,6 +23,15 @@ bool missing_is_passed_over(const struct command *command, const struct request 
     return false;
 }
 
+void missing_of_keys(struct keyspace *k, const struct command *command, const struct request *r,
+                     const struct key_list *keys, const struct missing_rows *missing)
+{
+    const uint32_t number = keyspace_database_number(k, r->db);
+    const struct element_names elements = ahead_elements(command, r);
+    for (size_t i = 0; i < keys->count; i++)
+        keyspace_tell_missing(k, number, r->args[keys->keys[i].position], elements, missing);
+}
+
 bool missing_of_command(struct machine *m, const struct request *r,
                         const struct missing_rows *missing)
 {
@@ -30,11 +39,7 @@ bool missing_of_command(struct machine *m, const struct request *r,
     const struct command *command = ahead_keys(m, r, &keys);
     if (command == NULL || missing_is_passed_over(command, r))
         return false;
-    const uint32_t number = keyspace_database_number(m->keyspace, r->db);
-    const struct element_names elements = ahead_elements(command, r);
-    for (size_t i = 0; i < keys.count; i++)
-        keyspace_tell_missing(m->keyspace, number, r->args[keys.keys[i].position], elements,
-                              missing);
+    missing_of_keys(m->keyspace, command, r, &keys, missing);
     return ahead_walks(command);
 }
 

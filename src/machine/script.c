@@ -30,6 +30,7 @@
 #define SCRIPTS_BYTES_MAX ((uint64_t)64 << 20)
 #define SCRIPT_SIZE_MAX ((size_t)8 << 20)
 #define ROOM_STEPS 64       /* scripts looked at to make room for one */
+#define HEAVY_MISSES 32     /* rows of one run: some 3 ms of a disk */
 #define ROW_KEY_SIZE (2 + SHA1_SIZE)
 #define STATE_SIZE 9
 
@@ -68,6 +69,17 @@ struct script_engine *script_engine_of(struct machine *m)
 bool script_has_written(const struct machine *m, uint64_t hint)
 {
     return script_hints_has_written(&m->scripts->hints, hint);
+}
+
+bool script_is_light(const struct machine *m, uint32_t call, struct bytes source)
+{
+    return script_hints_is_light(&m->scripts->hints, call, source);
+}
+
+void script_was_rehearsed(struct machine *m, uint32_t call, uint64_t rows)
+{
+    if (rows >= HEAVY_MISSES)
+        script_hints_note_run(&m->scripts->hints, call, BYTES_NONE, true);
 }
 
 /* --- rows ------------------------------------------------------------------------------------- */
@@ -440,6 +452,22 @@ static void reply_end_of(struct exec *x, const struct script_run *run)
     }
 }
 
+/* A rehearsal knows no gaps: it would come over all their deleted rows each time. */
+static void run_and_weigh(struct machine *m, struct script_run *run)
+{
+    const struct cache *cache = keyspace_cache(m->keyspace);
+    struct cache_stats before, after;
+    cache_stats(cache, &before);
+    script_engine_run(script_engine_of(m), run);
+    if (cache_has_all(cache) || run->end == SCRIPT_WANTS_LOG)
+        return;
+    cache_stats(cache, &after);
+    const bool was_heavy =
+        after.misses - before.misses >= HEAVY_MISSES && after.gaps_passed == before.gaps_passed;
+    script_hints_note_run(&m->scripts->hints, script_hint_of_call(bytes_from_string(run->name)),
+                          run->library.size == 0 ? run->source : BYTES_NONE, was_heavy);
+}
+
 void script_run_and_reply(struct script_run *run, struct bytes hint)
 {
     struct machine *m = run->machine;
@@ -451,7 +479,7 @@ void script_run_and_reply(struct script_run *run, struct bytes hint)
     run->db = x->db;
     run->protocol = 2;
     run->was_full = settings_are_full(x->settings, x->keyspace);
-    script_engine_run(script_engine_of(m), run);
+    run_and_weigh(m, run);
     if (run->end == SCRIPT_RUNS)
         script_effects_keep(run);
     else

@@ -36,7 +36,7 @@ enum script_end {
 
 /* What is to run, and what became of it. */
 struct script_run {
-    struct machine *machine;
+    struct machine *machine; /* NULL in a rehearsal */
     struct exec *outer;   /* of the EVAL or FCALL: replies, database, chance */
     const char *name;     /* sha or function, as errors call it */
     struct bytes source;  /* Lua, with its "#!" line; of the library for a function */
@@ -70,6 +70,9 @@ bool script_is_stored(struct keyspace *k, const uint8_t sha[static SHA1_SIZE]);
 struct bytes script_source(struct keyspace *k, const uint8_t sha[static SHA1_SIZE]);
 /* On this node, lately (script_hints.h). */
 bool script_has_written(const struct machine *m, uint64_t hint);
+bool script_is_light(const struct machine *m, uint32_t call, struct bytes source);
+/* Its rehearsal has brought so many rows, which its run will not miss. */
+void script_was_rehearsed(struct machine *m, uint32_t call, uint64_t rows);
 
 /* Runs x->command, which has CMD_MACHINE. by_sha: args[1] of EVAL is a sha (REQUEST_SHA). */
 void script_command(struct machine *m, struct exec *x, bool by_sha);
@@ -87,12 +90,29 @@ void script_run_and_reply(struct script_run *run, struct bytes hint);
 /* numkeys key ... arg ... behind args[1]. false: *x has been answered. */
 bool script_keys_parse(struct exec *x, struct script_run *run);
 
+/* --- script_route.c --------------------------------------------------------------------------- */
+
+bool script_brings_source(const struct command *c); /* EVAL, EVAL_RO */
+/* script_hint_of_call() of what r runs. */
+uint32_t script_call_of(const struct command *c, const struct request *r);
+
+/* --- script_rehearsal.c ----------------------------------------------------------------------- */
+
+/* Of r, whose command c runs a script or function; NULL: there is none such, or it needs none. */
+struct rehearsal *script_rehearsal_new(struct machine *m, const struct command *c,
+                                       const struct request *r, uint64_t seed);
+/* script_call() in it: replies, or sets run->end. */
+void script_rehearse_call(struct script_run *run, const struct bytes *args, uint32_t arg_count,
+                          struct buf *reply);
+
 /* --- script_function.c ------------------------------------------------------------------------ */
 
 void function_command(struct machine *m, struct exec *x);
 /* Under which name it is kept whether this function writes; empty: there is none such. */
 struct bytes function_hint_of(struct machine *m, struct bytes name);
 bool function_only_reads(struct machine *m, struct bytes name); /* there, and declared to */
+/* Of the function that x calls: its library's source, and its name there. false: there is none. */
+bool function_source(struct exec *x, struct bytes *source, struct bytes *name);
 
 /* --- script_call.c ---------------------------------------------------------------------------- */
 
@@ -100,6 +120,8 @@ bool function_only_reads(struct machine *m, struct bytes name); /* there, and de
  * not run; *error has the text, with a code or (without one) as ERR. */
 bool script_call(struct script_run *run, const struct bytes *args, uint32_t arg_count,
                  struct buf *reply, struct buf *error);
+/* A command of the connection that has an answer everywhere. false: it is the host's. */
+bool script_answer_here(struct script_run *run, struct exec *x);
 
 struct script_effects *script_effects_new(void);
 void script_effects_free(struct script_effects *e);

@@ -165,8 +165,7 @@ static const char *refusal_of(const struct script_run *run, const struct exec *x
 
 /* --- commands of the connection --------------------------------------------------------------- */
 
-/* Those that have an answer everywhere. false: the host's. */
-static bool answer_here(struct script_run *run, struct exec *x)
+bool script_answer_here(struct script_run *run, struct exec *x)
 {
     const char *name = x->command->name;
     int64_t db;
@@ -229,7 +228,7 @@ static void answer_wait(struct exec *x)
 
 static void run_local(struct script_run *run, struct exec *x)
 {
-    if (answer_here(run, x))
+    if (script_answer_here(run, x))
         return;
     if (is_publish(x->command) && !keyspace_is_read_only(x->keyspace)) {
         effects_note_publish(&run->effects->log, x);
@@ -308,6 +307,10 @@ static void note_writes(struct script_run *run, struct exec *x)
 bool script_call(struct script_run *run, const struct bytes *args, uint32_t arg_count,
                  struct buf *reply, struct buf *error)
 {
+    if (run->outer->rehearsal != NULL) {
+        script_rehearse_call(run, args, arg_count, reply);
+        return true;
+    }
     struct exec x = {.args = args, .arg_count = arg_count, .user = run->outer->user,
                      .acl = run->outer->acl, .client = run->outer->client, .in_script = true,
                      .arena = &run->effects->arena, .level = run->outer->level,

@@ -688,6 +688,16 @@ bool function_only_reads(struct machine *m, struct bytes name)
     return reads;
 }
 
+bool function_source(struct exec *x, struct bytes *source, struct bytes *name)
+{
+    struct function_row f;
+    uint64_t number;
+    if (!function_find(x, x->args[1], &f))
+        return false;
+    *name = f.name;
+    return library_find(x, f.library, &number, source);
+}
+
 static void fcall(struct machine *m, struct exec *x)
 {
     struct function_row f;

@@ -5,12 +5,26 @@
 
 #define HASH_START 0xcbf29ce484222325u /* FNV-1a */
 #define HASH_FACTOR 0x100000001b3u
+#define HEAVY_RUNS 8 /* a script that polls finds work only now and then */
 
 uint64_t script_hint_of_name(struct bytes name)
 {
     uint8_t digest[SHA1_SIZE];
     sha1(name, digest);
     return get_le64(digest) | 1;
+}
+
+static uint64_t add(uint64_t hash, uint8_t c)
+{
+    return (hash ^ c) * HASH_FACTOR;
+}
+
+uint32_t script_hint_of_call(struct bytes name)
+{
+    uint64_t hash = HASH_START;
+    for (size_t i = 0; i < name.size; i++)
+        hash = add(hash, bytes_data(name)[i] | 0x20);
+    return (uint32_t)(hash ^ hash >> 32) | 1;
 }
 
 static bool is_digit(uint8_t c)
@@ -26,11 +40,6 @@ static size_t quoted_end(struct bytes source, size_t at)
     while (at < source.size && text[at] != quote)
         at += text[at] == '\\' ? 2 : 1;
     return MIN(at + 1, source.size);
-}
-
-static uint64_t add(uint64_t hash, uint8_t c)
-{
-    return (hash ^ c) * HASH_FACTOR;
 }
 
 uint64_t script_hint_of_shape(struct bytes source)
@@ -65,4 +74,30 @@ bool script_hints_has_written(const struct script_hints *h, uint64_t hint)
 void script_hints_note_writer(struct script_hints *h, uint64_t hint)
 {
     h->writers[hint / 2 % SCRIPT_HINTS] = hint;
+}
+
+bool script_hints_is_light(const struct script_hints *h, uint32_t call, struct bytes source)
+{
+    uint32_t hint = call;
+    if (h->weights[hint / 2 % SCRIPT_HINTS].hint != hint && source.size > 0)
+        hint = (uint32_t)script_hint_of_shape(source);
+    const struct script_weight *w = &h->weights[hint / 2 % SCRIPT_HINTS];
+    return w->hint == hint && w->heavy_runs == 0;
+}
+
+/* false: it was new. */
+static bool weigh(struct script_hints *h, uint32_t hint, bool was_heavy)
+{
+    struct script_weight *w = &h->weights[hint / 2 % SCRIPT_HINTS];
+    const bool is_known = w->hint == hint;
+    const uint32_t left = is_known && w->heavy_runs > 0 ? w->heavy_runs - 1 : 0;
+    *w = (struct script_weight){hint, was_heavy ? HEAVY_RUNS : left};
+    return is_known;
+}
+
+void script_hints_note_run(struct script_hints *h, uint32_t call, struct bytes source,
+                           bool was_heavy)
+{
+    if (!weigh(h, call, was_heavy) && source.size > 0)
+        weigh(h, (uint32_t)script_hint_of_shape(source), was_heavy);
 }

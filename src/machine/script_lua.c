@@ -177,6 +177,8 @@ static void memory_step(struct script_engine *e, lua_State *L)
 static void ask_host(struct script_engine *e, lua_State *L)
 {
     const struct exec *x = e->run == NULL ? NULL : e->run->outer;
+    if (x != NULL && !rehearsal_goes_on(x))
+        end_run(L, SCRIPT_KILLED);
     if (x == NULL || x->client == NULL || x->host->script_poll == NULL)
         return;
     const bool may_end = keyspace_is_read_only(x->keyspace);
@@ -428,7 +430,8 @@ static void begin_counts(struct script_engine *e)
 static void set_limits(struct script_engine *e, const struct script_run *run)
 {
     const struct settings *settings = run->outer->settings;
-    const bool may_be_killed = keyspace_is_read_only(run->outer->keyspace);
+    const bool may_be_killed =
+        keyspace_is_read_only(run->outer->keyspace) && run->outer->rehearsal == NULL;
     e->spent_max = may_be_killed ? UINT64_MAX : settings->script_instructions_max;
     e->memory_max = settings->script_memory_max;
     e->prices_numbers = run->outer->level >= FEATURE_LEVEL_NUMBERS_PRICED;

@@ -103,9 +103,10 @@ void lua_open_table(lua_State *L)
 #define NUMBER_PRICE 60 /* of "%.14g" */
 
 /* Lua's ^ calls pow, which the linker gives this instead (configure.ac: --wrap); it has no state in
- * hand to charge, so calls are counted, and the hook charges them. */
+ * hand to charge, so calls are counted, and the hook charges them. For each thread: a rehearsal
+ * beside apply must not change what a script pays there. */
 double __wrap_pow(double x, double y);
-static uint64_t pow_calls;
+static _Thread_local uint64_t pow_calls;
 
 double __wrap_pow(double x, double y)
 {
@@ -119,7 +120,7 @@ double __wrap_pow(double x, double y)
 int __wrap_sprintf(char *to, const char *format, ...) PRINTF_LIKE(2, 3);
 int __wrap___sprintf_chk(char *to, int flag, size_t size, const char *format, ...)
     PRINTF_LIKE(4, 5);
-static uint64_t number_texts;
+static _Thread_local uint64_t number_texts;
 
 int __wrap_sprintf(char *to, const char *format, ...)
 {

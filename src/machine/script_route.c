@@ -17,9 +17,18 @@ static bool is_declared_to_read(struct bytes source)
     return good && (flags & SCRIPT_NO_WRITES);
 }
 
-static bool is_eval(const struct command *c)
+bool script_brings_source(const struct command *c)
 {
     return strncmp(c->name, "eval", 4) == 0 && strncmp(c->name, "evalsha", 7) != 0;
+}
+
+uint32_t script_call_of(const struct command *c, const struct request *r)
+{
+    char hex[SHA1_HEX_SIZE + 1];
+    if (!script_brings_source(c) || (r->flags & REQUEST_SHA))
+        return script_hint_of_call(r->args[1]);
+    sha1_hex(r->args[1], hex);
+    return script_hint_of_call(bytes_of(hex, SHA1_HEX_SIZE));
 }
 
 bool machine_script_only_reads(struct machine *m, const struct command *c, const struct request *r)
@@ -27,7 +36,7 @@ bool machine_script_only_reads(struct machine *m, const struct command *c, const
     uint8_t sha[SHA1_SIZE];
     if (strncmp(c->name, "fcall", 5) == 0)
         return function_only_reads(m, r->args[1]);
-    if (is_eval(c))
+    if (script_brings_source(c))
         return is_declared_to_read(r->args[1]);
     return sha1_parse(r->args[1], sha) && script_is_stored(m->keyspace, sha) &&
            is_declared_to_read(script_source(m->keyspace, sha));
@@ -39,7 +48,7 @@ enum script_way machine_script_way(struct machine *m, const struct command *c,
     uint8_t sha[SHA1_SIZE];
     char hex[SHA1_HEX_SIZE + 1];
     const bool is_ro = (c->flags & CMD_READ) != 0;
-    const bool has_source = is_eval(c);
+    const bool has_source = script_brings_source(c);
     if (strncmp(c->name, "fcall", 5) == 0) {
         if (is_ro)
             return SCRIPT_READS;
@@ -79,7 +88,7 @@ bool machine_script_may_publish(struct machine *m, const struct command *c, cons
     for (uint32_t i = 3; i < r->arg_count; i++) /* the command's name may be an argument */
         if (r->args[i].size <= strlen("spublish") && mentions_publish(r->args[i]))
             return true;
-    if (is_eval(c))
+    if (script_brings_source(c))
         return mentions_publish(r->args[1]);
     const bool is_known = strcmp(c->name, "evalsha") == 0 && sha1_parse(r->args[1], sha) &&
                           script_is_stored(m->keyspace, sha);

@@ -5,6 +5,7 @@
 
 #include "base/panic.h"
 #include "command/keyspec.h"
+#include "machine/script.h"
 
 /* A rehearsal copies the arguments, and reads each key from the store, also one in memory. */
 #define KEYS_MAX 16
@@ -16,9 +17,21 @@ uint64_t walks_seed(const struct machine *m, uint32_t rehearsal)
     return m->options.local_seed + rehearsal;
 }
 
-bool machine_reads_much(const struct command *command)
+bool machine_reads_much(struct machine *m, const struct command *command, const struct request *r)
 {
-    return command != NULL && command->reads_much;
+    if (command == NULL)
+        return false;
+    if (command->flags & CMD_TRY_READ)
+        return !script_is_light(m, script_call_of(command, r), BYTES_NONE);
+    return command->reads_much && !command_reads(command, r->args, r->arg_count);
+}
+
+static bool has_pattern(const struct command *command, const struct request *r)
+{
+    for (uint32_t i = 2; command->has_patterns && i < r->arg_count; i++)
+        if (r->args[i].size > 0 && memchr(r->args[i].data, '*', r->args[i].size) != NULL)
+            return true;
+    return false;
 }
 
 static bool may_be_cold(struct machine *m, const struct request *r, const struct key_list *keys)
@@ -61,28 +74,40 @@ static struct request read_like(struct machine *m, const struct request *r, cons
     return read;
 }
 
+/* As a read or before the log; not in an entry, behind which all would wait for both runs. */
+static bool of_script(struct machine *m, const struct command *command, const struct request *r,
+                      const struct cold_walks *walks)
+{
+    if ((walks->number == 0 && !walks->of_large_writes) || !machine_reads_much(m, command, r))
+        return true;
+    struct rehearsal *rehearsal = script_rehearsal_new(m, command, r, walks_seed(m, walks->number));
+    return rehearsal == NULL || walks->take(walks->context, rehearsal);
+}
+
 /* Reads run on their origin alone. false: no more are wanted. */
 static bool of_command(struct machine *m, struct request r, bool is_origin,
                        const struct cold_walks *walks)
 {
     struct key_list keys;
     const struct command *command = command_at_level(ahead_keys(m, &r, &keys), m->level);
-    if (machine_reads_much(command) != walks->of_large_writes)
+    if (command != NULL && (command->flags & CMD_TRY_READ))
+        return of_script(m, command, &r, walks);
+    if (command == NULL || machine_reads_much(m, command, &r) != walks->of_large_writes)
         return true;
-    if (command != NULL && command->reads_like != NULL) {
+    if (command->reads_like != NULL && !command_reads(command, r.args, r.arg_count)) {
         r = read_like(m, &r, command->reads_like);
         command = ahead_keys(m, &r, &keys);
     } else if (!is_origin) {
         return true;
     }
     if (command == NULL || !command->walks || !command_reads(command, r.args, r.arg_count) ||
-        keys.count > KEYS_MAX || missing_is_passed_over(command, &r) ||
-        !may_be_cold(m, &r, &keys) || !is_short(&r))
+        keys.count > KEYS_MAX || missing_is_passed_over(command, &r) || !is_short(&r) ||
+        !(has_pattern(command, &r) || may_be_cold(m, &r, &keys)))
         return true;
     struct exec x;
     exec_begin(m, &x, &r);
     x.command = command;
-    return walks->take(walks->context, rehearsal_new(&x, walks_seed(m, walks->number)));
+    return walks->take(walks->context, rehearsal_new(&x, walks_seed(m, walks->number), 0));
 }
 
 static bool of_request(struct machine *m, const struct request *r, bool is_origin,
@@ -118,4 +143,11 @@ void machine_tell_entry_walks(struct machine *m, struct bytes payload,
         if (!of_request(m, &r, is_origin, walks))
             break;
     arena_reset(&m->arena);
+}
+
+void machine_rehearsed(struct machine *m, const struct rehearsal *r)
+{
+    const uint64_t rows = rehearsal_hand_over(r, m->keyspace);
+    if (rehearsal_tag(r) != 0)
+        script_was_rehearsed(m, rehearsal_tag(r), rows);
 }

@@ -37,6 +37,12 @@ tests_unit_test_rehearse_SOURCES = tests/unit/test_rehearse.c tests/unit/cold_wo
 tests_unit_test_rehearse_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_rehearse_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/test_rehearse_script
+tests_unit_test_rehearse_script_SOURCES = tests/unit/test_rehearse_script.c tests/unit/cold_world.h \
+	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
+tests_unit_test_rehearse_script_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_rehearse_script_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/test_prepare
 tests_unit_test_prepare_SOURCES = tests/unit/test_prepare.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h

@@ -150,9 +150,9 @@ static void tell_others(struct shard *s, struct preparation *p, const struct req
 
 /* --- in --------------------------------------------------------------------------------------- */
 
-static bool is_large(const struct request *r, const struct command *command)
+static bool is_large(struct shard *s, const struct request *r, const struct command *command)
 {
-    return r->arg_count >= FETCH_MANY_ARGS || machine_reads_much(command) ||
+    return r->arg_count >= FETCH_MANY_ARGS || machine_reads_much(s->machine, command, r) ||
            (r->kind == REQ_EXEC && request_size(r) >= LARGE_EXEC_BYTES);
 }
 
@@ -188,7 +188,7 @@ static bool prepare_step(struct shard *s, const struct request *r, uint64_t clie
 bool shard_prepare(struct shard *s, const struct request *r, const struct write_source *by)
 {
     CHECK(by->client != 0);
-    if (is_large(r, by->command) && fetch_may_begin(s) && prepare_large(s, r, by->client))
+    if (fetch_may_begin(s) && is_large(s, r, by->command) && prepare_large(s, r, by->client))
         return true;
     return by->pipelined > 0 && by->pipelined % PIPELINE_STEP == 0 && fetch_may_begin(s) &&
            prepare_step(s, r, by->client);

@@ -14,6 +14,8 @@
 
 #define REHEARSALS_MAX 1024 /* at once; a walk beyond them reads the disk itself */
 #define PROBE_US 10000
+#define PROBE_PAUSE 4      /* times as long as one took in vain, where that is more */
+#define RUN_MAX_US 1000000 /* a flush may wait for its snapshot */
 #define COST 3 /* of a rehearsal, in fetches of a row: walks have to sleep that much longer */
 
 struct rehearsal_job {
@@ -23,8 +25,15 @@ struct rehearsal_job {
     struct kv *kv;
     struct rehearsal *rehearsal;
     struct awaited awaited;
-    uint64_t slept_us;
+    uint64_t began_us, took_us, slept_us;
 };
+
+static bool is_wanted(void *context)
+{
+    struct rehearsal_job *j = context;
+    j->took_us = j->shard->o.clock.boot_us(j->shard->o.clock.context) - j->began_us;
+    return j->took_us < RUN_MAX_US && !shard_stops(j->shard);
+}
 
 static void work(struct job *job)
 {
@@ -33,7 +42,8 @@ static void work(struct job *job)
     if (state == NULL)
         return;
     const struct sleep_watch watch = sleep_watch_begin(&j->shard->o);
-    rehearsal_run(j->rehearsal, state);
+    j->began_us = watch.began_us;
+    rehearsal_run(j->rehearsal, state, is_wanted, j);
     j->slept_us = sleep_watch_end(&j->shard->o, watch);
     kv_close(state);
 }
@@ -53,6 +63,9 @@ static void done(struct job *job)
     sleeps_note(&all->sleeps, j->slept_us / COST);
     if (j->slept_us > 0)
         all->probe_us = 0;
+    else if (PROBE_PAUSE * j->took_us > PROBE_US)
+        all->probe_us = j->shard->now_us + PROBE_PAUSE * j->took_us;
+    machine_rehearsed(j->shard->machine, j->rehearsal);
     fetch_arrived(j->shard, j->awaited);
     job_free(j);
 }

@@ -5,6 +5,7 @@ import os
 import random
 from typing import Callable, Iterator
 
+import samples
 from avow import Client, Cluster, Node, ReplyError, Skipped
 from shim import DELAY, READ, BadDisk
 from snapshot_tests import wait_for
@@ -58,6 +59,7 @@ def fill(client: Client) -> None:
     for i in range(OBJECTS):
         client.call("RPUSH", "list:%d" % i, *(value((i, j), 80) for j in range(ELEMENTS)))
         client.call("HSET", "small:%d" % i, *(word for j in range(ELEMENTS) for word in (j, value((i, j), 80))))
+    client.call("RPUSH", "ids", *range(ROWS))
     client.call("SET", "long", value("long", LONG_BYTES))
     client.call("SADD", "set", *(value(i, 200) for i in range(ROWS)))
     client.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
@@ -123,6 +125,43 @@ def the_data_loop_leaves_cold_rows_to_the_readers() -> None:
         is_fetched(node, "walks of small objects", walks)
         is_fetched(node, "a long string and a whole set", wholes)
         is_fetched(node, "expiry", expiry)
+
+
+def keys_that_scripts_and_sort_find_are_left_to_the_readers() -> None:
+    def each(command: str) -> str:
+        """What a power and a number as text cost is counted outside of the Lua state."""
+        return "local n = 0 for i = ARGV[1], ARGV[1] + 49 do n = n + redis.call('%s', 'key:' .. i) ^ 1 end return n" % command
+
+    def side_by_side(reply: object, *words: object) -> None:
+        for one in clients:
+            one.send(*words, next(firsts), 50)
+        assert [one.receive() for one in clients] == [reply] * len(clients)
+
+    with slow_node(fill) as node:
+        clients, firsts = [Client(node.address) for _ in range(3)], iter(range(0, ROWS, 50))
+        node.call("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function(_, ARGV) %s end)" % each("EXISTS"))
+        for command in ("STRLEN", "DEL"):  # the node learns that its disk is slow, and which script writes
+            side_by_side(50 if command == "DEL" else 50 * 4000, "EVAL", each(command), 0)
+        is_fetched(node, "a script that reads", lambda: side_by_side(50 * 4000, "EVAL", each("STRLEN"), 0))
+        is_fetched(node, "a script that writes", lambda: side_by_side(50, "EVAL", each("DEL"), 0))
+        is_fetched(node, "a function", lambda: side_by_side(50, "FCALL", "f", 0))
+        is_fetched(node, "SORT", lambda: side_by_side(50, "SORT", "ids", "GET", "key:*", "STORE", "sorted", "LIMIT"))
+
+
+def a_rehearsed_script_may_call_any_command() -> None:
+    """Only the rehearsal calls it, in which DEL replies 1. A cold key makes each one sleep, so that the next one is due."""
+    def fill_samples(client: Client) -> None:
+        pipeline(client, [samples.words(line, "") for line in samples.SETUP])
+        fill(client)
+
+    source = """local %s = redis.call('DEL', 'none') == 0 or {redis.call('GET', 'key:%d'), redis.pcall(unpack(ARGV))}"""
+    with slow_node(fill_samples) as node:
+        client = Client(node.address)
+        before = bytes_read(node)[1]
+        for i, line in enumerate(samples.SAMPLES):
+            assert client.call("EVAL", source % ("x" * (i + 1), i), 0, *samples.words(line, "")) is None  # a new shape
+        assert bytes_read(node)[1] - before > len(samples.SAMPLES) * 4000 * 0.9, "not all were rehearsed"
+        assert client.call("LRANGE", "list", 0, -1) == b"a b c a b 3".split()
 
 
 def fill_large(client: Client) -> None:
@@ -225,4 +264,5 @@ def all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on() -> None:
 
 
 TESTS = [the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_are_rehearsed_by_the_readers,
+         keys_that_scripts_and_sort_find_are_left_to_the_readers, a_rehearsed_script_may_call_any_command,
          members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on]

@@ -97,6 +97,8 @@ static const char *const walks[] = {
     "lindex l 300",
     "lrange l 5 50",
     "lpos l v9",
+    "sort l ALPHA",
+    "sort_ro s ALPHA",
     "smembers s",
     "srandmember s 5",
     "sscan s 0",
