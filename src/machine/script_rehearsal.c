@@ -88,6 +88,7 @@ static void rehearse(struct exec *x)
                              .error = &error};
     if (!script_keys_parse(x, &run))
         return;
+    x->reply.out = NULL; /* no limit of a run bounds what its result takes as a reply */
     struct script_engine *engine = script_engine_new();
     script_engine_run(engine, &run);
     script_engine_free(engine);
