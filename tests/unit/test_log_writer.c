@@ -169,6 +169,7 @@ static uint64_t write_until_held(struct place *p, uint64_t id)
     struct log_writer_stats stats = {0};
     for (; stats.in_place == 0; id++) {
         assert_true(id <= WRITES);
+        usleep(1000); /* its completion woke us: on a shared processor the thread has yet to rest */
         is_held(p, id, 100, true);
         log_writer_stats(p->writer, &stats);
     }
