@@ -247,7 +247,8 @@ static void encode_array(struct encoder *e)
         encode(e);
         count++;
     }
-    resp_defer_end(e->out, begun, e->protocol, RESP_ARRAY, count);
+    if (!e->is_full) /* else all is dropped, and each level would move it first */
+        resp_defer_end(e->out, begun, e->protocol, RESP_ARRAY, count);
 }
 
 /* The table of the field, on top, goes with it. */
@@ -268,7 +269,8 @@ static void encode_pairs(struct encoder *e, enum resp_kind kind)
     }
     if (e->is_full)
         lua_settop(L, lua_gettop(L) - (count > 0 ? 1 : 0));
-    resp_defer_end(e->out, begun, e->protocol, kind, count);
+    else
+        resp_defer_end(e->out, begun, e->protocol, kind, count);
     lua_pop(L, 1);
 }
 

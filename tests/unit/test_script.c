@@ -354,6 +354,8 @@ static void recursion_has_a_bottom(void **state)
     }
     const char *nested = apply_script(&w, "local t = {} for i = 1, 20000 do t = {t} end return t");
     assert_non_null(strstr(nested, "reached lua stack limit"));
+    nested = apply_script(&w, "local t = {string.rep('x', 1e6)} t[2] = {map = {a = t}} return t");
+    assert_non_null(strstr(nested, "its reply is larger than 512 MiB"));
     world_clear(&w);
 }
 
