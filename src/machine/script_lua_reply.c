@@ -12,6 +12,7 @@
 #include "resp/resp_write.h"
 
 #define REPLY_MAX ((size_t)512 << 20)
+#define ELEMENT_SIZE_MIN 3 /* "_\r\n" */
 
 /* --- RESP to Lua ------------------------------------------------------------------------------ */
 
@@ -196,6 +197,7 @@ struct encoder {
     struct buf *out;
     enum resp_protocol protocol; /* of the client */
     int script_protocol;         /* of redis.setresp: what false and true become */
+    size_t announced;            /* elements, by all heads so far */
     bool is_full;
 };
 
@@ -233,45 +235,54 @@ static struct bytes without_line_ends(struct encoder *e, struct bytes text)
     return copy;
 }
 
+/* Elements are counted before they are written: a head that is put in afterwards would move all
+ * that is nested in it, once for each level. The reply's limit bounds the counting, too. */
+static void announce(struct encoder *e, size_t count)
+{
+    e->announced += count;
+    e->is_full = e->is_full || e->announced > REPLY_MAX / ELEMENT_SIZE_MIN;
+}
+
 static void encode_array(struct encoder *e)
 {
     lua_State *L = e->L;
-    const size_t begun = resp_defer(e->out);
-    size_t count = 0;
-    while (!e->is_full) {
-        lua_rawgeti(L, -1, (int)count + 1);
-        if (lua_isnil(L, -1)) {
-            lua_pop(L, 1);
-            break;
-        }
-        encode(e);
-        count++;
+    int count = 0;
+    for (bool is_there = true; is_there; count += is_there) {
+        lua_rawgeti(L, -1, count + 1);
+        is_there = !lua_isnil(L, -1);
+        lua_pop(L, 1);
     }
-    if (!e->is_full) /* else all is dropped, and each level would move it first */
-        resp_defer_end(e->out, begun, e->protocol, RESP_ARRAY, count);
+    announce(e, (size_t)count);
+    resp_array(e->out, (size_t)count);
+    for (int i = 1; i <= count && !e->is_full; i++) {
+        lua_rawgeti(L, -1, i);
+        encode(e);
+    }
 }
 
 /* The table of the field, on top, goes with it. */
 static void encode_pairs(struct encoder *e, enum resp_kind kind)
 {
     lua_State *L = e->L;
-    const size_t begun = resp_defer(e->out);
+    const int table = lua_gettop(L);
     size_t count = 0;
+    for (lua_pushnil(L); lua_next(L, table); lua_pop(L, 1))
+        count++;
+    announce(e, count);
+    if (kind == RESP_SET)
+        resp_set(e->out, e->protocol, count);
+    else
+        resp_map(e->out, e->protocol, count);
     lua_pushnil(L);
-    while (!e->is_full && lua_next(L, -2)) {
+    while (!e->is_full && lua_next(L, table)) {
         if (kind == RESP_SET)
             lua_pop(L, 1);
         lua_pushvalue(L, kind == RESP_SET ? -1 : -2);
         encode(e);
         if (kind == RESP_MAP)
             encode(e);
-        count++;
     }
-    if (e->is_full)
-        lua_settop(L, lua_gettop(L) - (count > 0 ? 1 : 0));
-    else
-        resp_defer_end(e->out, begun, e->protocol, kind, count);
-    lua_pop(L, 1);
+    lua_settop(L, table - 1);
 }
 
 static bool encode_verbatim(struct encoder *e)

@@ -356,6 +356,12 @@ static void recursion_has_a_bottom(void **state)
     assert_non_null(strstr(nested, "reached lua stack limit"));
     nested = apply_script(&w, "local t = {string.rep('x', 1e6)} t[2] = {map = {a = t}} return t");
     assert_non_null(strstr(nested, "its reply is larger than 512 MiB"));
+    nested = apply_script(&w, "local t = {} for i = 1, 1e5 do t[i] = t end return t");
+    assert_non_null(strstr(nested, "its reply is larger than 512 MiB"));
+    nested = apply_script(&w, "local t = {string.rep('x', 2e7)} "
+                              "for i = 1, 1000 do t = {{map = {a = t}}, 1} end return t");
+    assert_int_equal(strlen(nested), 1000 * strlen("*2\r\n*2\r\n$1\r\na\r\n:1\r\n") +
+                                         strlen("*1\r\n$20000000\r\n\r\n") + 20000000);
     world_clear(&w);
 }
 
