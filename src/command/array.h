@@ -47,6 +47,7 @@ bool array_get(struct object *array, uint64_t index, struct bytes *value);
 bool array_put(struct object *array, uint64_t index, struct bytes value);
 /* Takes an element away; array_mend() is due before anything else. */
 bool array_erase(struct object *array, uint64_t index);
+void array_erase_known(struct object *array, uint64_t index, struct bytes value); /* of a walk */
 void array_mend(struct object *array);
 
 /* The elements within range, from the end where direction begins. */

@@ -195,8 +195,8 @@ static uint64_t erase_within(struct object *array, const struct ranges *r)
     struct bytes value;
     uint64_t index, count = 0;
     within_begin(&w, array, r);
-    while (within_next(&w, &index, &value))
-        count += array_erase(array, index);
+    for (; within_next(&w, &index, &value); count++)
+        array_erase_known(array, index, value);
     within_end(&w);
     array_mend(array);
     return count;

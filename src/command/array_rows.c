@@ -85,6 +85,13 @@ bool array_erase(struct object *array, uint64_t index)
            object_del(array, SPACE_ELEMENT, bytes_of(key, sizeof(key)));
 }
 
+void array_erase_known(struct object *array, uint64_t index, struct bytes value)
+{
+    uint8_t key[sizeof(index)];
+    put_be64(key, index);
+    object_del_known(array, SPACE_ELEMENT, bytes_of(key, sizeof(key)), value);
+}
+
 void array_mend(struct object *array)
 {
     const uint64_t old = array_length(array);

@@ -101,8 +101,8 @@ static void pop_elements(struct exec *x, struct object *list, enum list_end end,
         delete_emptied(x, list, EVENT_LIST, list_pop_events[end]);
         return;
     }
-    for (; count > 0; count--)
-        list_drop(list, end);
+    for (uint64_t i = 0; i < count; i++)
+        list_drop_nth(list, end, i, count);
     changed(x, list, EVENT_LIST, list_pop_events[end]);
 }
 

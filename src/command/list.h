@@ -26,6 +26,8 @@ void list_push(struct exec *x, struct object *list, enum list_end end, struct by
 struct bytes list_peek(struct object *list, enum list_end end);
 /* Takes the element at an end away. */
 void list_drop(struct object *list, enum list_end end);
+/* The same as the n-th of count, from 0: the rows of all come from the store by one walk. */
+void list_drop_nth(struct object *list, enum list_end end, uint64_t n, uint64_t count);
 /* Or count of them, but not all. */
 void list_drop_some(struct object *list, enum list_end end, uint64_t count);
 
@@ -43,7 +45,7 @@ void list_replace(struct exec *x, struct object *list, uint64_t position, struct
 /* The new element gets this index, 0 .. count. */
 void list_insert(struct exec *x, struct object *list, uint64_t index, struct bytes value);
 /* Takes an element away that need not be at an end; list_mend() is due before anything else. */
-void list_erase(struct object *list, uint64_t position);
+void list_erase(struct object *list, uint64_t position, struct bytes value);
 void list_mend(struct exec *x, struct object *list);
 
 /* --- fences (list_fences.c), of lists in rows; packed ones have none -------------------------- */

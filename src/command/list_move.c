@@ -136,7 +136,7 @@ static struct bytes *take_block(struct exec *x, struct object *source, const str
     struct bytes *block = arena_alloc(x->arena, count * sizeof(*block));
     for (uint64_t i = 0; i < count; i++) {
         block[turns ? count - 1 - i : i] = room_copy(x, list_peek(source, m->from));
-        list_drop(source, m->from);
+        list_drop_nth(source, m->from, i, count);
     }
     return block;
 }

@@ -72,9 +72,11 @@ static void erase(struct object *list, uint64_t position)
     CHECK(was_there);
 }
 
-void list_erase(struct object *list, uint64_t position)
+void list_erase(struct object *list, uint64_t position, struct bytes value)
 {
-    erase(list, position);
+    uint8_t key[sizeof(position)];
+    put_be64(key, position);
+    object_del_known(list, SPACE_ELEMENT, bytes_of(key, sizeof(key)), value);
     list_fences_count(list, position, false);
 }
 
@@ -254,6 +256,19 @@ void list_drop(struct object *list, enum list_end end)
     set_ends(list, e);
 }
 
+/* The first one says nothing of the others: a reader may have brought it alone. */
+void list_drop_nth(struct object *list, enum list_end end, uint64_t n, uint64_t count)
+{
+    list_drop(list, end);
+    if (n > 0)
+        return;
+    const struct ends e = ends_of(list);
+    uint8_t key[sizeof(uint64_t)];
+    put_be64(key, end == LIST_LEFT ? e.first : e.last);
+    object_load(list, SPACE_ELEMENT, bytes_of(key, sizeof(key)),
+                end == LIST_LEFT ? FORWARD : BACKWARD, count - 1);
+}
+
 /* The walk is for the sizes of the elements, and for the fences of a list with holes. */
 static void drop_span(struct object *list, enum list_end end, uint64_t count)
 {
@@ -297,7 +312,7 @@ void list_drop_some(struct object *list, enum list_end end, uint64_t count)
         return;
     }
     for (uint64_t i = 0; i < count; i++)
-        list_drop(list, end);
+        list_drop_nth(list, end, i, count);
 }
 
 void list_mend(struct exec *x, struct object *list)

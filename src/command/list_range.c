@@ -122,7 +122,7 @@ static uint64_t erase_equal(struct exec *x, struct object *list, struct bytes wa
     list_seek(list, &cursor, direction == FORWARD ? 0 : object_count(list) - 1, direction);
     while (count < limit && list_next(&cursor, &position, &value))
         if (bytes_equal(value, wanted)) {
-            list_erase(list, position);
+            list_erase(list, position, value);
             count++;
         }
     object_cursor_close(&cursor);

@@ -42,15 +42,19 @@ static void delete_place(struct stream *s, const struct stream_group *g,
 
 /* --- by id ------------------------------------------------------------------------------------ */
 
-static void put_row(struct stream *s, const struct stream_group *g, const struct stream_pending *p)
+static void put_row(struct stream *s, const struct stream_group *g, const struct stream_pending *p,
+                    bool is_new)
 {
     uint8_t key[NUMBERED_ID_MAX], value[PENDING_SIZE_TIMED];
     put_le64(value, p->consumer);
     put_le64(value + 8, (uint64_t)p->delivered_ms);
     put_le64(value + 16, (uint64_t)p->deliveries);
     put_le64(value + 24, p->turn);
-    object_put(&s->object, SPACE_PENDING, numbered_id(key, g->number, p->id),
-               bytes_of(value, g->times.is_on ? PENDING_SIZE_TIMED : PENDING_SIZE));
+    const struct bytes row = bytes_of(value, g->times.is_on ? PENDING_SIZE_TIMED : PENDING_SIZE);
+    if (is_new)
+        object_put_new(&s->object, SPACE_PENDING, numbered_id(key, g->number, p->id), row);
+    else
+        object_put(&s->object, SPACE_PENDING, numbered_id(key, g->number, p->id), row);
 }
 
 static void pending_decode(struct bytes value, struct stream_pending *p)
@@ -86,9 +90,10 @@ static void change_consumer(struct stream *s, struct stream_id id, uint64_t from
 {
     uint8_t key[NUMBERED_ID_MAX];
     if (from != 0)
-        object_del(&s->object, SPACE_PENDING_BY_CONSUMER, numbered_id(key, from, id));
+        object_del_known(&s->object, SPACE_PENDING_BY_CONSUMER, numbered_id(key, from, id),
+                         BYTES_NONE);
     if (to != 0)
-        object_put(&s->object, SPACE_PENDING_BY_CONSUMER, numbered_id(key, to, id), BYTES_NONE);
+        object_put_new(&s->object, SPACE_PENDING_BY_CONSUMER, numbered_id(key, to, id), BYTES_NONE);
 }
 
 void pending_put(struct stream *s, struct stream_group *g, const struct stream_pending *old,
@@ -100,7 +105,7 @@ void pending_put(struct stream *s, struct stream_group *g, const struct stream_p
         delete_place(s, g, old);
     if (g->times.is_on)
         put_place(s, g, &row);
-    put_row(s, g, &row);
+    put_row(s, g, &row, old == NULL);
     if (old == NULL) {
         if (g->pending == 0 || stream_id_compare(p->id, g->lowest) < 0)
             g->lowest = p->id;
@@ -217,7 +222,7 @@ void pending_time(struct stream *s, struct stream_group *g)
     pending_walk(&s->object, g, 0, STREAM_ID_MIN, &cursor);
     while (pending_next(&cursor, &p)) {
         put_place(s, g, &p);
-        put_row(s, g, &p);
+        put_row(s, g, &p, false);
     }
     pending_walk_end(&cursor);
 }

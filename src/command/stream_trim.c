@@ -36,7 +36,7 @@ static uint64_t delete_first(struct stream *s, const struct stream_trim *t, uint
             s->first = id;
             break;
         }
-        object_del(&s->object, SPACE_ENTRY, stream_id_encode(id, key));
+        object_del_known(&s->object, SPACE_ENTRY, stream_id_encode(id, key), value);
         deleted++;
     }
     object_cursor_close(&cursor);

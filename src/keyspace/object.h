@@ -155,6 +155,8 @@ bool object_get(struct object *o, uint8_t space, struct bytes subkey, struct byt
 bool object_put(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
 void object_put_new(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
 bool object_del(struct object *o, uint8_t space, struct bytes subkey); /* true = it was there */
+/* It is known to be there with this value, nobody looks. Not for a hash's fields. */
+void object_del_known(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
 /* A zset's member by the subkey that a walk of SPACE_SCORE gave: its row is not read. */
 void object_del_scored(struct object *zset, struct bytes scored);
 void object_ask(struct object *o, uint8_t space, struct bytes subkey); /* as keyspace_ask() */
@@ -185,6 +187,10 @@ void object_seek(struct object *o, struct object_cursor *cursor, uint8_t space, 
                  enum direction direction);
 bool object_next(struct object_cursor *cursor, struct bytes *subkey, struct bytes *value);
 void object_cursor_close(struct object_cursor *cursor);
+/* So many elements from this one on are about to be looked up. If memory lacks the first, one walk
+ * brings them all. Nothing but the time depends on it. */
+void object_load(struct object *o, uint8_t space, struct bytes from, enum direction direction,
+                 uint64_t count);
 
 /* How many elements of a zset's SPACE_SCORE come before subkey. */
 uint64_t object_rank(struct object *o, uint8_t space, struct bytes subkey);

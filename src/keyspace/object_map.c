@@ -94,15 +94,23 @@ bool object_del(struct object *o, uint8_t space, struct bytes subkey)
     return packed_del(o, space, subkey);
 }
 
+void object_del_known(struct object *o, uint8_t space, struct bytes subkey, struct bytes value)
+{
+    CHECK(o->type != TYPE_HASH);
+    o->keyspace->touched++;
+    if (!object_is_packed(o)) {
+        rows_del_known(o, space, subkey, value);
+        return;
+    }
+    const bool was_there = packed_del(o, space, subkey);
+    CHECK(was_there);
+}
+
 void object_del_scored(struct object *zset, struct bytes scored)
 {
     CHECK(zset->type == TYPE_ZSET);
-    if (object_is_packed(zset)) {
-        object_del(zset, SPACE_MEMBER, bytes_from(scored, SCORE_SIZE));
-        return;
-    }
-    zset->keyspace->touched++;
-    rows_del_scored(zset, scored);
+    object_del_known(zset, SPACE_MEMBER, bytes_from(scored, SCORE_SIZE),
+                     bytes_of(scored.data, SCORE_SIZE));
 }
 
 static void cursor_init(struct object *o, struct object_cursor *cursor, uint8_t space,

@@ -11,6 +11,7 @@
 #define SMALL_COUNT 512
 #define SMALL_BYTES ((uint64_t)32 << 10)
 #define CHUNKS_LOOKED_AT 8 /* of a string, to tell whether it is in memory */
+#define LOADED_MIN 8       /* rows: fewer are looked up as fast as a walk begins */
 
 /* The row's key, in memory of the keyspace that holds until the next call. */
 static struct bytes key_in(struct keyspace *k, uint64_t version, uint8_t space, struct bytes subkey)
@@ -236,9 +237,10 @@ struct bytes rows_know_member(struct object *zset, struct bytes scored)
     return member;
 }
 
-void rows_del_scored(struct object *zset, struct bytes scored)
+void rows_del_known(struct object *o, uint8_t space, struct bytes subkey, struct bytes value)
 {
-    del_row(zset, SPACE_MEMBER, rows_know_member(zset, scored), bytes_of(scored.data, SCORE_SIZE));
+    cache_know(o->keyspace->cache, row_key(o, space, subkey), value);
+    del_row(o, space, subkey, value);
 }
 
 void rows_spill(struct object *o)
@@ -309,6 +311,21 @@ bool rows_cursor_next(struct object_cursor *cursor, struct bytes *subkey, struct
     }
     *subkey = bytes_from(key, before);
     return true;
+}
+
+/* Not by object_next(), which scripts pay for: nodes differ in what they have in memory. */
+void object_load(struct object *o, uint8_t space, struct bytes from, enum direction direction,
+                 uint64_t count)
+{
+    struct cache *cache = o->keyspace->cache;
+    struct object_cursor cursor;
+    struct bytes key, value;
+    if (object_is_packed(o) || count < LOADED_MIN || !cache_lacks(cache, row_key(o, space, from)))
+        return;
+    object_seek(o, &cursor, space, from, direction);
+    for (; count > 0 && cache_cursor_next(&cursor.rows, &key, &value); count--)
+        cache_take(cache, key, &value, cache_store_version(cache));
+    object_cursor_close(&cursor);
 }
 
 /* --- whole versions -------------------------------------------------------------------------- */

@@ -105,9 +105,8 @@ void rows_ask(struct object *o, uint8_t space, struct bytes subkey);
 bool rows_put(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
 void rows_put_new(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
 bool rows_del(struct object *o, uint8_t space, struct bytes subkey);
-/* scored: a subkey of SPACE_SCORE that is there; it has all of its member's row. */
-void rows_del_scored(struct object *zset, struct bytes scored);
-/* cache_know() of that row; returns the member. */
+void rows_del_known(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
+/* cache_know() of a member's row, by its subkey in SPACE_SCORE; returns the member. */
 struct bytes rows_know_member(struct object *zset, struct bytes scored);
 
 /* A row that is no element: nothing is counted, no other follows. */
