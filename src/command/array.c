@@ -158,6 +158,34 @@ static void ardel(struct exec *x)
     reply_int64(x, (int64_t)erased);
 }
 
+static void probe_each(const struct exec *x, struct object *array, uint32_t step)
+{
+    struct bytes value;
+    uint64_t index;
+    for (uint32_t i = 2; array->type == TYPE_ARRAY && i < x->arg_count; i += step)
+        if (parse_number(x->args[i], &index))
+            array_get(array, index, &value);
+}
+
+static void probe_indexes(struct exec *x, struct object *array)
+{
+    probe_each(x, array, 1);
+}
+
+static void probe_pairs(struct exec *x, struct object *array)
+{
+    probe_each(x, array, 2);
+}
+
+static void probe_run(struct exec *x, struct object *array)
+{
+    struct bytes value;
+    uint64_t first;
+    if (array->type == TYPE_ARRAY && parse_number(x->args[2], &first))
+        for (uint32_t i = 3; i < x->arg_count; i++)
+            array_get(array, first + i - 3, &value);
+}
+
 /* --- sizes ------------------------------------------------------------------------------------ */
 
 void reply_array_index(struct exec *x, uint64_t index)
@@ -254,11 +282,13 @@ const struct command array_commands[] = {
     {.name = "ardel", .run = ardel, .arity = -3, .level = ARRAY_LEVEL,
      .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
+     .probe = probe_indexes,
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N)",
      .summary = "Deletes elements by their indexes."},
     {.name = "arget", .run = arget, .arity = 3, .level = ARRAY_LEVEL,
-     .flags = CMD_READ | CMD_FAST, .walks = true,
+     .flags = CMD_READ | CMD_FAST,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
+     .probe = probe_indexes,
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(1)",
      .summary = "The element at an index."},
     {.name = "arinfo", .run = arinfo, .arity = -2, .level = ARRAY_LEVEL, .flags = CMD_READ,
@@ -271,19 +301,21 @@ const struct command array_commands[] = {
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(1)",
      .summary = "An array's highest index, plus one."},
     {.name = "armget", .run = armget, .arity = -3, .level = ARRAY_LEVEL,
-     .flags = CMD_READ | CMD_FAST, .walks = true,
+     .flags = CMD_READ | CMD_FAST,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
+     .probe = probe_indexes,
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N)",
      .summary = "The elements at several indexes."},
     {.name = "armset", .run = armset, .arity = -4, .level = ARRAY_LEVEL,
      .flags = CMD_WRITE | CMD_FAST | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
+     .probe = probe_pairs,
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N)",
      .summary = "Sets elements at several indexes."},
     {.name = "arset", .run = arset, .arity = -4, .level = ARRAY_LEVEL,
      .flags = CMD_WRITE | CMD_FAST | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
-     .reads_like = "arget $1 $2",
+     .probe = probe_run,
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N)",
      .summary = "Sets elements from an index on."},
     {.name = NULL},

@@ -202,15 +202,26 @@ static void bitfield_ro(struct exec *x)
         run_fields(x, fields, count, false);
 }
 
+static void probe_fields(struct exec *x, struct object *o)
+{
+    struct field *fields;
+    size_t count;
+    bool writes;
+    if (o->type == TYPE_STRING && parse_fields(x, &fields, &count, &writes))
+        for (size_t i = 0; i < count; i++)
+            bits_get(o, fields[i].offset, fields[i].bits);
+}
+
 const struct command bitfield_commands[] = {
     {.name = "bitfield", .run = bitfield, .arity = -2, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_UPDATE | KEY_VARIABLE,
          .note = "This command allows both access and modification of the key")},
+     .probe = probe_fields,
      .acl = ACL_BITMAP, .group = "bitmap", .since = "3.2.0", .complexity = "O(1)",
      .summary = "Reads, sets and adds to integers of any width within a string."},
     {.name = "bitfield_ro", .run = bitfield_ro, .arity = -2, .flags = CMD_READ | CMD_FAST,
-     .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
+     .probe = probe_fields,
      .acl = ACL_BITMAP, .group = "bitmap", .since = "6.0.0", .complexity = "O(1)",
      .summary = "Reads integers of any width within a string."},
     {.name = NULL},

@@ -115,6 +115,13 @@ static void getbit(struct exec *x)
     object_close(&o);
 }
 
+static void probe_bit(struct exec *x, struct object *o)
+{
+    uint64_t offset;
+    if (o->type == TYPE_STRING && arg_bit_offset(x, 2, 0, &offset))
+        bits_get(o, offset, 1);
+}
+
 /* --- ranges ----------------------------------------------------------------------------------- */
 
 /* Bits first .. last of a string; empty when first > last. */
@@ -441,13 +448,14 @@ const struct command bitmap_commands[] = {
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_BITMAP, .group = "bitmap", .since = "2.8.7", .complexity = "O(N)",
      .summary = "Where the first bit of a kind is."},
-    {.name = "getbit", .run = getbit, .arity = 3, .flags = CMD_READ | CMD_FAST, .walks = true,
+    {.name = "getbit", .run = getbit, .arity = 3, .flags = CMD_READ | CMD_FAST,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
+     .probe = probe_bit,
      .acl = ACL_BITMAP, .group = "bitmap", .since = "2.2.0", .complexity = "O(1)",
      .summary = "One bit of a string."},
     {.name = "setbit", .run = setbit, .arity = 4, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_UPDATE)},
-     .reads_like = "getbit $1 $2",
+     .probe = probe_bit,
      .acl = ACL_BITMAP, .group = "bitmap", .since = "2.2.0", .complexity = "O(1)",
      .summary = "Sets one bit of a string."},
     {.name = NULL},

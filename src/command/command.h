@@ -117,12 +117,17 @@ struct exec {
 };
 
 typedef void command_run(struct exec *x);
+/* Looks up the rows of o, one of x's keys and of any type, that the command is going to need, so
+ * that readers fetch them (object_probe_begin). Only the number of arguments has been checked.
+ * Replies go nowhere. */
+typedef void command_probe(struct exec *x, struct object *o);
 
 /* Which arguments name fields or members: every step-th from the end, where the last has so many
  * behind it, and none before first. Step 0: the one at first. A hint, for reading their rows early:
  * it may take an option for one. */
 struct element_spec {
     uint8_t first, step, behind;
+    bool of_deadlines; /* a read needs those of fields, too; as writes do */
 };
 
 struct command {
@@ -137,6 +142,7 @@ struct command {
     uint32_t acl;              /* ACL categories beyond those that follow from flags */
     struct key_spec keys[KEY_SPECS_MAX]; /* up to the first without flags */
     struct element_spec elements;        /* first 0: it names none */
+    command_probe *probe;                /* for rows that it names otherwise; or NULL */
     bool walks;                /* it reads rows that it does not name, and may be rehearsed
                                   (rehearsal.h) as a read: no host, memory within its room */
     const char *reads_like;    /* a write that reads such rows: what is rehearsed in its stead, with

@@ -213,6 +213,25 @@ static void brpop(struct exec *x)
     blocking_pop(x, LIST_RIGHT);
 }
 
+static void probe_left(struct exec *x, struct object *o)
+{
+    (void)x;
+    list_probe(o, LIST_LEFT);
+}
+
+static void probe_right(struct exec *x, struct object *o)
+{
+    (void)x;
+    list_probe(o, LIST_RIGHT);
+}
+
+static void probe_multi(struct exec *x, struct object *o)
+{
+    struct multi_pop m;
+    if (multi_pop_parse(x, (uint32_t)x->command->keys[0].begin_at, ends, &m))
+        list_probe(o, m.at_second ? LIST_RIGHT : LIST_LEFT);
+}
+
 /* --- elements by index ------------------------------------------------------------------------ */
 
 /* LLEN key */
@@ -264,15 +283,18 @@ const struct command list_commands[] = {
     {.name = "blmpop", .run = blmpop, .arity = -5, .flags = CMD_WRITE | CMD_BLOCKING |
          CMD_MOVABLE_KEYS,
      .keys = {KEY_COUNTED(2, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .probe = probe_multi,
      .acl = ACL_LIST, .group = "list", .since = "7.0.0", .complexity = "O(N+M)",
      .makes_much = 1,
      .summary = "Pops from the first list that has elements, or waits."},
     {.name = "blpop", .run = blpop, .arity = -3, .flags = CMD_WRITE | CMD_NO_SCRIPT | CMD_BLOCKING,
      .keys = {KEY_RANGE(1, -2, 1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .probe = probe_left,
      .acl = ACL_LIST, .group = "list", .since = "2.0.0", .complexity = "O(N)",
      .summary = "Pops the first element of the first list that has any, or waits."},
     {.name = "brpop", .run = brpop, .arity = -3, .flags = CMD_WRITE | CMD_NO_SCRIPT | CMD_BLOCKING,
      .keys = {KEY_RANGE(1, -2, 1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .probe = probe_right,
      .acl = ACL_LIST, .group = "list", .since = "2.0.0", .complexity = "O(N)",
      .summary = "Pops the last element of the first list that has any, or waits."},
     {.name = "lindex", .run = lindex, .arity = 3, .flags = CMD_READ, .walks = true,
@@ -285,12 +307,13 @@ const struct command list_commands[] = {
      .summary = "How many elements a list has."},
     {.name = "lmpop", .run = lmpop, .arity = -4, .flags = CMD_WRITE | CMD_MOVABLE_KEYS,
      .keys = {KEY_COUNTED(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .probe = probe_multi,
      .acl = ACL_LIST, .group = "list", .since = "7.0.0", .complexity = "O(N+M)",
      .makes_much = 1,
      .summary = "Pops from the first list that has elements."},
     {.name = "lpop", .run = lpop, .arity = -2, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
-     .reads_like = "lindex $1 0",
+     .probe = probe_left,
      .acl = ACL_LIST, .group = "list", .since = "1.0.0", .complexity = "O(N)",
      .makes_much = 3,
      .summary = "Pops the first elements."},
@@ -309,7 +332,7 @@ const struct command list_commands[] = {
      .summary = "Replaces an element."},
     {.name = "rpop", .run = rpop, .arity = -2, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
-     .reads_like = "lindex $1 -1",
+     .probe = probe_right,
      .acl = ACL_LIST, .group = "list", .since = "1.0.0", .complexity = "O(N)",
      .makes_much = 3,
      .summary = "Pops the last elements."},

@@ -24,6 +24,8 @@ bool arg_list_end(struct exec *x, uint32_t n, enum list_end *end);
 void list_push(struct exec *x, struct object *list, enum list_end end, struct bytes value);
 /* The value at an end. list is not empty. */
 struct bytes list_peek(struct object *list, enum list_end end);
+/* The same for a command_probe. */
+void list_probe(struct object *o, enum list_end end);
 /* Takes the element at an end away. */
 void list_drop(struct object *list, enum list_end end);
 /* The same as the n-th of count, from 0: the rows of all come from the store by one walk. */

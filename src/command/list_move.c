@@ -215,36 +215,48 @@ static void blmovem(struct exec *x)
         reply_null_array(x);
 }
 
+static void probe_source(struct exec *x, struct object *o)
+{
+    if (bytes_equal(o->name, x->args[1]))
+        list_probe(o, arg_is(x, 3, "left") ? LIST_LEFT : LIST_RIGHT);
+}
+
 const struct command list_move_commands[] = {
     {.name = "blmove", .run = blmove, .arity = 6, .flags = CMD_WRITE | CMD_DENY_OOM |
          CMD_NO_SCRIPT | CMD_BLOCKING,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE), KEY(2, KEY_RW | KEY_INSERT)},
+     .probe = probe_source,
      .acl = ACL_LIST, .group = "list", .since = "6.2.0", .complexity = "O(1)",
      .summary = "Moves an element between lists, or waits for one."},
     {.name = "blmovem", .run = blmovem, .arity = -6, .level = LEVEL_MANY,
      .flags = CMD_WRITE | CMD_DENY_OOM | CMD_BLOCKING,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE), KEY(2, KEY_RW | KEY_INSERT)},
+     .probe = probe_source,
      .acl = ACL_LIST, .group = "list", .since = "8.10.0", .complexity = "O(N)",
      .makes_much = 9,
      .summary = "Moves several elements between lists, or waits for them."},
     {.name = "brpoplpush", .run = brpoplpush, .arity = 4, .flags = CMD_WRITE | CMD_DENY_OOM |
          CMD_NO_SCRIPT | CMD_BLOCKING,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE), KEY(2, KEY_RW | KEY_INSERT)},
+     .probe = probe_source,
      .acl = ACL_LIST, .group = "list", .since = "2.2.0", .complexity = "O(1)",
      .summary = "Moves the last element of a list to the front of another, or waits.",
      .deprecated_since = "6.2.0", .replaced_by = "`BLMOVE` with the `RIGHT` and `LEFT` arguments"},
     {.name = "lmove", .run = lmove, .arity = 5, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE), KEY(2, KEY_RW | KEY_INSERT)},
+     .probe = probe_source,
      .acl = ACL_LIST, .group = "list", .since = "6.2.0", .complexity = "O(1)",
      .summary = "Moves an element from one list to another."},
     {.name = "lmovem", .run = lmovem, .arity = -5, .level = LEVEL_MANY,
      .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE), KEY(2, KEY_RW | KEY_INSERT)},
+     .probe = probe_source,
      .acl = ACL_LIST, .group = "list", .since = "8.10.0", .complexity = "O(N)",
      .makes_much = 8,
      .summary = "Moves several elements from one list to another."},
     {.name = "rpoplpush", .run = rpoplpush, .arity = 3, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE), KEY(2, KEY_RW | KEY_INSERT)},
+     .probe = probe_source,
      .acl = ACL_LIST, .group = "list", .since = "1.2.0", .complexity = "O(1)",
      .summary = "Moves the last element of a list to the front of another.",
      .deprecated_since = "6.2.0", .replaced_by = "`LMOVE` with the `RIGHT` and `LEFT` arguments"},

@@ -219,6 +219,14 @@ struct bytes list_peek(struct object *list, enum list_end end)
     return list_value(list, end == LIST_LEFT ? e.first : e.last);
 }
 
+void list_probe(struct object *o, enum list_end end)
+{
+    struct bytes value;
+    const uint8_t *position = o->fields + (end == LIST_LEFT ? FIRST : LAST);
+    if (o->type == TYPE_LIST)
+        object_get(o, SPACE_ELEMENT, bytes_of(position, sizeof(uint64_t)), &value);
+}
+
 /* The first position from one on, in a direction. */
 static uint64_t position_from(struct object *list, uint64_t from, enum direction direction)
 {

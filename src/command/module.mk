@@ -24,6 +24,7 @@ libcommand_a_SOURCES += %D%/stream.h %D%/stream_rows.c %D%/stream_trim.c %D%/lon
 	%D%/stream_group_rows.c %D%/stream_group.c %D%/stream_info.c %D%/stream_pending.c \
 	%D%/stream_refs.h %D%/stream_refs.c \
 	%D%/stream_read.h %D%/stream_read.c %D%/stream_producers.h %D%/stream_producers.c \
+	%D%/stream_probe.h %D%/stream_probe.c \
 	%D%/stream_idmp.c %D%/stream_nack.c %D%/stream_reclaim.c %D%/stream_numbers.h \
 	%D%/stream_pending_rows.c
 libcommand_a_SOURCES += %D%/dump.c %D%/rdb.h %D%/rdb_read.c %D%/rdb_write.c %D%/rdb_blob.h \

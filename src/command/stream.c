@@ -2,6 +2,7 @@
 
 #include "command/acl_user.h"
 #include "command/settings.h"
+#include "command/stream_probe.h"
 #include "command/stream_producers.h"
 #include "command/stream_refs.h"
 #include "command/table.h"
@@ -477,11 +478,12 @@ const struct command stream_commands[] = {
     {.name = "xadd", .run = xadd, .arity = -5, .flags = CMD_WRITE | CMD_DENY_OOM | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE,
          .note = "UPDATE instead of INSERT because of the optional trimming feature")},
+     .probe = stream_probe_append,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
      .summary = "Adds an entry to a stream.", .tips = "nondeterministic_output"},
     {.name = "xdel", .run = xdel, .arity = -3, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .reads_like = "xrange $1 $2 $2",
+     .probe = stream_probe_entries,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
      .summary = "Deletes entries."},
     {.name = "xlen", .run = xlen, .arity = 2, .flags = CMD_READ | CMD_FAST,

@@ -142,6 +142,8 @@ void consumer_walk_end(struct consumer_cursor *cursor);
 
 bool pending_find(struct object *o, const struct stream_group *g, struct stream_id id,
                   struct stream_pending *p);
+/* Looks up the rows that a change of it reads. */
+void pending_probe(struct object *o, const struct stream_group *g, struct stream_id id);
 /* The name of who has it, nothing if it was released; borrowed until the next change. */
 struct bytes pending_owner(struct object *o, const struct stream_pending *p);
 /* Writes p. old: what is there under its id now; NULL: nothing. Save the group. */

@@ -1,6 +1,7 @@
 /* stream_nack.c -- XNACK: a consumer gives entries back, for others to take at once. */
 
 #include "command/stream_group.h"
+#include "command/stream_probe.h"
 #include "command/table.h"
 
 enum nack_mode { NACK_SILENT, NACK_FAIL, NACK_FATAL };
@@ -145,6 +146,7 @@ const struct command stream_nack_commands[] = {
      .flags = CMD_WRITE | CMD_FAST,
      .level = STREAM_LEVEL_RELEASED,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
+     .probe = stream_probe_pending,
      .acl = ACL_STREAM,
      .group = "stream",
      .since = "8.8.0",

@@ -2,6 +2,7 @@
 
 #include "command/settings.h"
 #include "command/stream_group.h"
+#include "command/stream_probe.h"
 #include "command/table.h"
 
 #define RELEASED_IDLE (-1) /* XPENDING, of entries that no consumer has */
@@ -443,6 +444,7 @@ static void xautoclaim(struct exec *x)
 const struct command stream_pending_commands[] = {
     {.name = "xack", .run = xack, .arity = -4, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
+     .probe = stream_probe_pending,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
      .summary = "Marks entries of a group as done."},
     {.name = "xautoclaim", .run = xautoclaim, .arity = -6, .flags = CMD_WRITE | CMD_FAST,
@@ -453,6 +455,7 @@ const struct command stream_pending_commands[] = {
      .tips = "nondeterministic_output"},
     {.name = "xclaim", .run = xclaim, .arity = -6, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
+     .probe = stream_probe_claimed,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(log N)",
      .makes_much = 1,
      .summary = "Takes over pending entries.", .tips = "nondeterministic_output"},

@@ -78,6 +78,15 @@ bool pending_find(struct object *o, const struct stream_group *g, struct stream_
     return true;
 }
 
+void pending_probe(struct object *o, const struct stream_group *g, struct stream_id id)
+{
+    uint8_t key[PLACE_MAX];
+    struct stream_pending p;
+    struct bytes value;
+    if (pending_find(o, g, id, &p) && g->times.is_on)
+        object_get(o, SPACE_PENDING_BY_TIME, place_of(key, g, &p), &value);
+}
+
 struct bytes pending_owner(struct object *o, const struct stream_pending *p)
 {
     struct stream_consumer c = {.name = BYTES_NONE};

@@ -9,6 +9,7 @@
 #include "command/block.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
+#include "command/stream_probe.h"
 #include "command/table.h"
 
 /* --- arguments -------------------------------------------------------------------------------- */
@@ -520,6 +521,7 @@ const struct command stream_read_commands[] = {
     {.name = "xreadgroup", .run = xread, .arity = -7, .flags = CMD_WRITE | CMD_BLOCKING |
          CMD_MOVABLE_KEYS,
      .keys = {KEY_WORD("STREAMS", 4, -1, 2, KEY_RO | KEY_ACCESS)},
+     .probe = stream_probe_delivery,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(M)",
      .makes_much = 1,
      .summary = "New or pending entries for a consumer of a group; may wait."},

@@ -2,6 +2,7 @@
 
 #include "base/panic.h"
 #include "command/stream_group.h"
+#include "command/stream_probe.h"
 #include "command/stream_refs.h"
 #include "command/table.h"
 
@@ -276,10 +277,12 @@ uint64_t stream_trim_refs(struct exec *x, struct stream *s, const struct stream_
 const struct command stream_refs_commands[] = {
     {.name = "xackdel", .run = xackdel, .arity = -6, .flags = CMD_WRITE | CMD_FAST, .level = 5,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE | KEY_DELETE)},
+     .probe = stream_probe_claimed,
      .acl = ACL_STREAM, .group = "stream", .since = "8.2.0", .complexity = "O(1)",
      .summary = "Marks entries of a group as done, and deletes them."},
     {.name = "xdelex", .run = xdelex, .arity = -5, .flags = CMD_WRITE | CMD_FAST, .level = 5,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
+     .probe = stream_probe_entries,
      .acl = ACL_STREAM, .group = "stream", .since = "8.2.0", .complexity = "O(1)",
      .summary = "Deletes entries, with or without what groups have pending."},
     {.name = NULL},

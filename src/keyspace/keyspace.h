@@ -177,6 +177,7 @@ struct missing_rows {
 struct element_names {
     const struct bytes *first; /* and every step-th behind it */
     uint32_t count, step;
+    bool with_deadlines; /* of fields, where the hash has any */
 };
 /* The row of a key, by its internal database number; if that is there, those of elements. */
 void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes name,

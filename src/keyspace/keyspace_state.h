@@ -52,6 +52,7 @@ struct keyspace {
     struct key_lookups lookups;
     bool writes_short_rows, deletes_spans;
 
+    const struct missing_rows *probe; /* from object_probe_begin() to its end; else NULL */
     bool is_reading;
     enum due_rule due_rule;
     uint64_t log_clock; /* while reading: a key due by it needs no waiting */

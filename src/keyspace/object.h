@@ -96,6 +96,14 @@ struct object {
  * not see them. Close every opened object, found or not. */
 bool object_open(struct keyspace *k, uint32_t db, struct bytes name, struct object *o);
 
+/* Opens a key that memory has and whose elements or chunks are rows; false: it is no such, and
+ * nothing is to be ended. Until the end, object_get() and object_string_range() do not read the
+ * store: a row that memory lacks is told to missing, and seems not to be there. No walks, no
+ * changes. */
+bool object_probe_begin(struct keyspace *k, uint32_t db, struct bytes name,
+                        const struct missing_rows *missing, struct object *o);
+void object_probe_end(struct object *o);
+
 /* An absent object becomes an empty one of type: no deadline, packed. */
 void object_create(struct object *o, enum type type, enum encoding encoding);
 

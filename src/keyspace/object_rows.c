@@ -69,24 +69,54 @@ bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double
     return true;
 }
 
+static bool tell_if_lacking(const struct keyspace *k, struct bytes key,
+                            const struct missing_rows *missing)
+{
+    const bool lacks = cache_lacks(k->cache, key);
+    if (lacks)
+        missing->tell(missing->context, key);
+    return lacks;
+}
+
+static bool peek_in_rows(const struct keyspace *k, struct bytes key, struct meta *meta)
+{
+    struct bytes row;
+    return cache_peek(k->cache, key, &row) && meta_parse(key, row, meta) && meta->version != 0;
+}
+
 void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes name,
                            struct element_names elements, const struct missing_rows *missing)
 {
-    struct bytes key = keyspace_row_key_in(k, number, name), row;
+    const struct bytes key = keyspace_row_key_in(k, number, name);
     struct meta meta;
-    if (cache_lacks(k->cache, key)) {
-        missing->tell(missing->context, key);
-        return;
-    }
-    if (elements.count == 0 || !cache_peek(k->cache, key, &row) || !meta_parse(key, row, &meta) ||
-        meta.version == 0)
+    if (tell_if_lacking(k, key, missing) || elements.count == 0 || !peek_in_rows(k, key, &meta))
         return;
     const uint8_t space = meta.type == TYPE_HASH ? SPACE_FIELD : SPACE_MEMBER;
+    const bool is_timed = meta.type == TYPE_HASH && meta.fields.size > 0;
     for (size_t i = 0; i < elements.count; i++) {
-        key = key_in(k, meta.version, space, elements.first[i * elements.step]);
-        if (cache_lacks(k->cache, key))
-            missing->tell(missing->context, key);
+        const struct bytes element = elements.first[i * elements.step];
+        tell_if_lacking(k, key_in(k, meta.version, space, element), missing);
+        if (is_timed && elements.with_deadlines)
+            tell_if_lacking(k, key_in(k, meta.version, SPACE_DEADLINE, element), missing);
     }
+}
+
+bool object_probe_begin(struct keyspace *k, uint32_t db, struct bytes name,
+                        const struct missing_rows *missing, struct object *o)
+{
+    struct meta meta;
+    CHECK(k->probe == NULL);
+    if (!peek_in_rows(k, keyspace_row_key(k, db, name), &meta))
+        return false;
+    object_open_due(k, db, name, o);
+    k->probe = missing;
+    return true;
+}
+
+void object_probe_end(struct object *o)
+{
+    o->keyspace->probe = NULL;
+    object_close(o);
 }
 
 static bool lacks_chunks(struct keyspace *k, const struct meta *string)
@@ -130,9 +160,18 @@ void rows_ask(struct object *o, uint8_t space, struct bytes subkey)
     cache_ask(o->keyspace->cache, row_key(o, space, subkey));
 }
 
+bool item_get(struct keyspace *k, struct bytes key, struct bytes *value)
+{
+    if (k->probe == NULL)
+        return cache_get(k->cache, key, value);
+    tell_if_lacking(k, key, k->probe); /* which may bring it at once */
+    *value = BYTES_NONE;
+    return cache_peek(k->cache, key, value);
+}
+
 bool rows_get(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value)
 {
-    return cache_get(o->keyspace->cache, row_key(o, space, subkey), value);
+    return item_get(o->keyspace, row_key(o, space, subkey), value);
 }
 
 /* The space in which (value, subkey) follows a row of space; 0: none does. */

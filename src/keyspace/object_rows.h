@@ -100,6 +100,8 @@ bool packed_cursor_next(struct object_cursor *cursor, struct bytes *subkey, stru
 
 /* --- rows (object_rows.c) --------------------------------------------------------------------- */
 
+/* By the key of the row; minds a probe. */
+bool item_get(struct keyspace *k, struct bytes key, struct bytes *value);
 bool rows_get(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
 void rows_ask(struct object *o, uint8_t space, struct bytes subkey);
 bool rows_put(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);

@@ -24,7 +24,7 @@ static struct bytes chunk_get(const struct object *o, size_t chunk)
 {
     uint8_t key[CHUNK_KEY_SIZE];
     struct bytes value;
-    cache_get(o->keyspace->cache, chunk_key(o, chunk, key), &value);
+    item_get(o->keyspace, chunk_key(o, chunk, key), &value);
     return value;
 }
 

@@ -25,7 +25,7 @@ struct asked {
     } elements[AHEAD_KEYS];
     uint8_t requests[AHEAD_KEYS]; /* whose, from 0 */
     uint32_t count;
-    uint32_t walking; /* a bit for each request */
+    uint32_t walking; /* a bit for each request: it walks, or has a probe */
     uint32_t missing; /* a bit for each request: rows of it may be missing from memory */
 };
 _Static_assert(AHEAD_REQUESTS <= 32, "a bit for each");
@@ -77,7 +77,7 @@ static bool ask_for_keys(struct machine *m, const struct request *r, uint32_t nu
     const struct element_names names = ahead_elements(command, r);
     const struct element element = element_of(command, names);
     const uint32_t before = asked->count;
-    asked->walking |= (uint32_t)ahead_walks(command) << number;
+    asked->walking |= (uint32_t)(ahead_walks(command) || command->probe != NULL) << number;
     if (command->walks && keys.count == 0)
         return false;
     for (size_t i = 0; i < keys.count && asked->count < AHEAD_KEYS; i++) {

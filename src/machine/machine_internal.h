@@ -122,6 +122,9 @@ bool missing_of_command(struct machine *m, const struct request *r,
 /* The same with its command and keys at hand. Elements are told once their key is there. */
 void missing_of_keys(struct keyspace *k, const struct command *command, const struct request *r,
                      const struct key_list *keys, const struct missing_rows *missing);
+/* What the probe of x's command finds lacking, if it has one. */
+void missing_by_probe(struct exec x, const struct key_list *keys,
+                      const struct missing_rows *missing);
 /* Nothing is fetched for it. */
 bool missing_is_passed_over(const struct command *command, const struct request *r);
 /* By which a read draws that was rehearsed under this number, and its rehearsal. */

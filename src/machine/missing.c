@@ -9,6 +9,7 @@
 #include "command/keyspec.h"
 #include "keyspace/evict.h"
 #include "keyspace/expire.h"
+#include "keyspace/object.h"
 
 static const struct element_names no_elements;
 
@@ -27,9 +28,22 @@ void missing_of_keys(struct keyspace *k, const struct command *command, const st
                      const struct key_list *keys, const struct missing_rows *missing)
 {
     const uint32_t number = keyspace_database_number(k, r->db);
-    const struct element_names elements = ahead_elements(command, r);
+    struct element_names elements = ahead_elements(command, r);
+    elements.with_deadlines = (command->flags & CMD_WRITE) || command->elements.of_deadlines;
     for (size_t i = 0; i < keys->count; i++)
         keyspace_tell_missing(k, number, r->args[keys->keys[i].position], elements, missing);
+}
+
+void missing_by_probe(struct exec x, const struct key_list *keys,
+                      const struct missing_rows *missing)
+{
+    struct object o;
+    x.reply = (struct reply){0};
+    for (size_t i = 0; x.command->probe != NULL && i < keys->count; i++)
+        if (object_probe_begin(x.keyspace, x.db, x.args[keys->keys[i].position], missing, &o)) {
+            x.command->probe(&x, &o);
+            object_probe_end(&o);
+        }
 }
 
 bool missing_of_command(struct machine *m, const struct request *r,
@@ -40,6 +54,12 @@ bool missing_of_command(struct machine *m, const struct request *r,
     if (command == NULL || missing_is_passed_over(command, r))
         return false;
     missing_of_keys(m->keyspace, command, r, &keys, missing);
+    if (command->probe != NULL) {
+        struct exec x;
+        exec_begin(m, &x, r);
+        x.command = command;
+        missing_by_probe(x, &keys, missing);
+    }
     return ahead_walks(command);
 }
 

@@ -49,6 +49,12 @@ tests_unit_test_prepare_SOURCES = tests/unit/test_prepare.c tests/unit/cold_worl
 tests_unit_test_prepare_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_prepare_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/test_probe
+tests_unit_test_probe_SOURCES = tests/unit/test_probe.c tests/unit/cold_world.h \
+	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
+tests_unit_test_probe_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_probe_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/test_shrink
 tests_unit_test_shrink_SOURCES = tests/unit/test_shrink.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h

@@ -37,6 +37,7 @@ struct preparation {
     enum stage next;
     struct buf rows;     /* keys by buf_append_sized(), not asked for yet */
     uint32_t row_count;  /* that the last stage found */
+    uint32_t repeats;    /* of stages */
     uint32_t jobs;       /* under way */
     uint64_t entry_rows; /* a step ends when fetches.entry_rows_done is there */
     uint64_t until_us;
@@ -130,6 +131,8 @@ static void advance(struct shard *s, struct preparation *p, const struct request
         machine_tell_missing(s->machine, r, &(struct missing_rows){note_row, &search});
         if (!search.has_found) /* elements were told with keys that are there */
             p->next = STAGE_WALKS;
+        else if (p->row_count == 1 && ++p->repeats < FETCH_PASSES)
+            p->next = stage; /* a key or a group, which leads to the others */
     }
 }
 
