@@ -610,6 +610,7 @@ const struct command set_commands[] = {
      .summary = "How many members sets have together."},
     {.name = "sunionstore", .run = sunionstore, .arity = -3, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_OW | KEY_UPDATE), KEY_RANGE(2, -1, 1, KEY_RO | KEY_ACCESS)},
+     .reads_like = "sunion $2+", .reads_much = true,
      .acl = ACL_SET, .group = "set", .since = "1.0.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Stores the union of sets."},

@@ -391,6 +391,7 @@ const struct command zset_combine_commands[] = {
     {.name = "zunionstore", .run = zunionstore, .arity = -4, .flags = CMD_WRITE | CMD_DENY_OOM |
          CMD_MOVABLE_KEYS,
      .keys = {KEY(1, KEY_OW | KEY_UPDATE), KEY_COUNTED(2, KEY_RO | KEY_ACCESS)},
+     .reads_like = "zunion $2+", .reads_much = true,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "2.0.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Stores the union of sorted sets."},

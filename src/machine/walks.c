@@ -7,8 +7,9 @@
 #include "command/keyspec.h"
 #include "machine/script.h"
 
-/* A rehearsal copies the arguments, and reads each key from the store, also one in memory. */
-#define KEYS_MAX 16
+/* A rehearsal copies the arguments, and reads each key from the store, also one in memory. So of
+ * many keys a good part has to be cold. */
+#define KEYS_LOOKED_AT 16
 #define ARGS_BYTES_MAX ((size_t)16 << 10)
 #define LIKE_WORDS_MAX 4
 
@@ -38,7 +39,7 @@ static bool may_be_cold(struct machine *m, const struct request *r, const struct
 {
     if (keys->count == 0)
         return keyspace_walk_of_keys_may_be_cold(m->keyspace, r->db);
-    for (size_t i = 0; i < keys->count; i++)
+    for (size_t i = 0; i < keys->count; i += (keys->count - 1) / KEYS_LOOKED_AT + 1)
         if (keyspace_walk_may_be_cold(m->keyspace, r->db, r->args[keys->keys[i].position]))
             return true;
     return false;
@@ -101,7 +102,7 @@ static bool of_command(struct machine *m, struct request r, bool is_origin,
         return true;
     }
     if (command == NULL || !command->walks || !command_reads(command, r.args, r.arg_count) ||
-        keys.count > KEYS_MAX || missing_is_passed_over(command, &r) || !is_short(&r) ||
+        missing_is_passed_over(command, &r) || !is_short(&r) ||
         !(has_pattern(command, &r) || may_be_cold(m, &r, &keys)))
         return true;
     struct exec x;

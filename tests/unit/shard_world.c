@@ -511,12 +511,12 @@ void sw_lead(struct sw_world *w)
 
 /* --- requests --------------------------------------------------------------------------------- */
 
-static struct request words(const char *text, uint8_t flags, struct bytes args[static 16])
+static struct request words(const char *text, uint8_t flags, struct bytes args[static 32])
 {
     uint32_t count = 0;
     while (*text != '\0') {
         const size_t size = strcspn(text, " ");
-        assert_true(count < 16);
+        assert_true(count < 32);
         args[count++] = bytes_of(text, size);
         text += size + (text[size] == ' ');
     }
@@ -525,7 +525,7 @@ static struct request words(const char *text, uint8_t flags, struct bytes args[s
 
 void sw_write(struct sw_world *w, struct sw_request *r, const char *text)
 {
-    struct bytes args[16];
+    struct bytes args[32];
     const struct request request = words(text, 0, args);
     const bool taken = shard_write(w->shard, &request, r == NULL ? NULL : &r->slot);
     assert_true(taken);
@@ -533,7 +533,7 @@ void sw_write(struct sw_world *w, struct sw_request *r, const char *text)
 
 void sw_ride(struct sw_world *w, struct sw_request *r, const char *text)
 {
-    struct bytes args[16];
+    struct bytes args[32];
     const struct request request = words(text, REQUEST_READ, args);
     const bool taken = shard_write(w->shard, &request, &r->slot);
     assert_true(taken);
@@ -541,7 +541,7 @@ void sw_ride(struct sw_world *w, struct sw_request *r, const char *text)
 
 void sw_read(struct sw_world *w, struct sw_request *r, const char *text)
 {
-    struct bytes args[16];
+    struct bytes args[32];
     const struct request request = words(text, 0, args);
     const bool taken = shard_read(w->shard, &request, &r->slot, false);
     assert_true(taken);

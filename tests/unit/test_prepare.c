@@ -160,6 +160,9 @@ static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **
                  {"sdiffstore hot s s", ":0\r\n"},
                  {"zinterstore hot 2 z s WEIGHTS 1 2", ":600\r\n"},
                  {"sort s ALPHA STORE hot", ":600\r\n"},
+                 {"sunionstore hot s s", ":600\r\n"},
+                 {"zunionstore hot 2 z s", ":600\r\n"},
+                 {"zrangestore hot z 10 19 BYSCORE", ":10\r\n"},
                  {"zdiffstore hot 2 z s", ":0\r\n"}};
     size_t count = 0;
     for (uint32_t i = 0; command_by_number(i) != NULL; i++)

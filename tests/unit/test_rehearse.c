@@ -102,6 +102,7 @@ static const char *const walks[] = {
     "sscan s 0",
     "sinter s s",
     "sunion s none",
+    "sunion s s s s s s s s s s s s s s s s s s s s",
     "sdiff s none",
     "sintercard 2 s s",
     "sunioncard 2 s s",
