@@ -69,13 +69,12 @@ bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double
     return true;
 }
 
-static bool tell_if_lacking(const struct keyspace *k, struct bytes key,
+/* Who is told may bring it at once. */
+static void tell_if_lacking(const struct keyspace *k, struct bytes key,
                             const struct missing_rows *missing)
 {
-    const bool lacks = cache_lacks(k->cache, key);
-    if (lacks)
+    if (cache_lacks(k->cache, key))
         missing->tell(missing->context, key);
-    return lacks;
 }
 
 static bool peek_in_rows(const struct keyspace *k, struct bytes key, struct meta *meta)
@@ -89,7 +88,8 @@ void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes nam
 {
     const struct bytes key = keyspace_row_key_in(k, number, name);
     struct meta meta;
-    if (tell_if_lacking(k, key, missing) || elements.count == 0 || !peek_in_rows(k, key, &meta))
+    tell_if_lacking(k, key, missing);
+    if (elements.count == 0 || !peek_in_rows(k, key, &meta))
         return;
     const uint8_t space = meta.type == TYPE_HASH ? SPACE_FIELD : SPACE_MEMBER;
     const bool is_timed = meta.type == TYPE_HASH && meta.fields.size > 0;
@@ -164,7 +164,7 @@ bool item_get(struct keyspace *k, struct bytes key, struct bytes *value)
 {
     if (k->probe == NULL)
         return cache_get(k->cache, key, value);
-    tell_if_lacking(k, key, k->probe); /* which may bring it at once */
+    tell_if_lacking(k, key, k->probe);
     *value = BYTES_NONE;
     return cache_peek(k->cache, key, value);
 }

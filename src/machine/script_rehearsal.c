@@ -31,8 +31,7 @@ static bool pretend_write(struct exec *x)
     struct key_list keys;
     if (!keyspec_extract(x, &keys))
         return false;
-    for (int pass = 0; pass < 2; pass++) /* keys, then their elements */
-        missing_of_keys(x->keyspace, x->command, &r, &keys, &reader);
+    missing_of_keys(x->keyspace, x->command, &r, &keys, &reader);
     missing_by_probe(*x, &keys, &reader);
     reply_int64(x, 1);
     return (x->command->keys[0].flags & takes) != takes;

@@ -12,7 +12,8 @@
  *
  * A row of a file that is in the system's memory, and one that is not there (filters tell), take
  * less than handing it to a thread. So threads are asked for only while reads sleep. Their duration
- * alone does not tell: readers that compete for processors look as slow as a disk. */
+ * alone does not tell: readers that compete for processors look as slow as a disk. Many quick
+ * reads hold the loop, too: a request that waits alone leaves it only the first ones. */
 
 #include "node/shard_internal.h"
 
@@ -27,6 +28,7 @@
 #define FETCHES_MAX 16384 /* at once, for entries and again for others; the loop reads the rest */
 #define ROWS_FIRST 256    /* of one request or entry at once; four times as many with each pass */
 #define EXPIRY_ROWS 128   /* of one request of the expiry timer: all wait for them, some 5 ms */
+#define QUICK_ROWS 256    /* of one request that the loop finds in files itself: 2 to 4 ms */
 #define FEW_ARGS 3        /* a key and an element */
 #define IDLE_MAX 256      /* struct fetch that are kept for later */
 #define EARLY_WRITES 256  /* that are looked at early, behind the last one that lacked a row */
@@ -193,16 +195,19 @@ struct search {
     struct shard *shard;
     struct awaited awaited;
     uint32_t pass; /* how often these rows were looked for before */
+    uint32_t found; /* by the loop itself */
     bool is_lone;
 };
 
-static void read_here(struct shard *s, struct bytes key)
+/* false: there is no such row. */
+static bool read_here(struct shard *s, struct bytes key)
 {
     struct kv *kv = state_store_kv(s->o.store);
     uint64_t slept_us;
     const enum status status = get(&s->o, kv, key, &s->fetches.value, &slept_us);
     sleeps_note(&s->fetches.sleeps, slept_us);
     take(s, key, &s->fetches.value, status, cache_store_version(s->cache));
+    return status == STATUS_OK;
 }
 
 static void begin(const struct search *search, struct bytes key, struct fetch **early)
@@ -251,11 +256,12 @@ static bool take_over(const struct search *search, struct bytes key)
 
 static void fetch_row(void *context, struct bytes key)
 {
-    const struct search *search = context;
+    struct search *search = context;
     struct shard *s = search->shard;
     const struct awaited awaited = search->awaited;
-    if (!uses_threads(s, search->is_lone)) {
-        read_here(s, key);
+    const bool has_many = awaited.reads != NULL && search->found >= QUICK_ROWS;
+    if (!uses_threads(s, search->is_lone) && !has_many) {
+        search->found += read_here(s, key);
         return;
     }
     if (awaited.reads == NULL)
@@ -312,11 +318,11 @@ void fetch_sample(struct shard *s, const struct request *r)
         fetch_early(s, r);
 }
 
-bool fetch_if_quick(struct shard *s, struct bytes key)
+bool fetch_if_quick(struct shard *s, struct bytes key, uint32_t *found)
 {
-    if (uses_threads(s, false))
+    if (uses_threads(s, false) || *found >= QUICK_ROWS)
         return false;
-    read_here(s, key);
+    *found += read_here(s, key);
     return true;
 }
 

@@ -37,6 +37,7 @@ struct preparation {
     enum stage next;
     struct buf rows;     /* keys by buf_append_sized(), not asked for yet */
     uint32_t row_count;  /* that the last stage found */
+    uint32_t quick_rows; /* fetch_if_quick() */
     uint32_t repeats;    /* of stages */
     uint32_t jobs;       /* under way */
     uint64_t entry_rows; /* a step ends when fetches.entry_rows_done is there */
@@ -101,7 +102,7 @@ static void note_row(void *context, struct bytes key)
     struct search *search = context;
     struct preparation *p = search->preparation;
     search->has_found = true;
-    if (fetch_if_quick(search->shard, key))
+    if (fetch_if_quick(search->shard, key, &p->quick_rows))
         return;
     buf_append_sized(&p->rows, key);
     p->row_count++;

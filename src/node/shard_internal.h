@@ -291,7 +291,8 @@ struct awaited {
     struct batch *reads; /* NULL: an entry, or: */
     bool is_ahead;       /* a write that is not in the log yet (prepare.c) */
 };
-bool fetch_if_quick(struct shard *s, struct bytes key); /* here and now; false: reads sleep */
+/* Here and now. false: reads sleep, or too many rows were found so for one request. */
+bool fetch_if_quick(struct shard *s, struct bytes key, uint32_t *found);
 void fetch_ahead(struct shard *s, struct bytes key, struct awaited awaited);
 bool fetch_may_begin(const struct shard *s);
 void fetch_submit(struct shard *s, struct awaited awaited, struct job *job);

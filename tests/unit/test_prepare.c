@@ -151,6 +151,26 @@ static void no_write_waits_that_is_small_or_has_its_rows_at_hand(void **state)
     sw_clear(&w);
 }
 
+static void of_many_rows_the_loop_reads_only_the_first_even_if_none_sleeps(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request read = {.slot.owner = "x"};
+    begin(&w, FEATURE_LEVEL_MAX);
+    measure_reads(&w, 1);
+    struct request r = naming("hdel h", MEMBERS);
+    assert_true(waits(&w, &r));
+    assert_int_equal(fetched_rows(&w), 1 + MEMBERS - 256);
+    assert_written_at_once(&w, &r, ":600\r\n");
+    r = naming("smismember s", 400);
+    assert_true(shard_read(w.shard, &r, &read.slot, false));
+    assert_int_equal(fetched_rows(&w), 1 + 400 - 256);
+    assert_int_equal(strlen(sw_reply(&read)), strlen("*400\r\n") + 400 * strlen(":1\r\n"));
+    assert_null(strstr(sw_reply(&read), ":0"));
+    sw_request_clear(&read);
+    sw_clear(&w);
+}
+
 static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **state)
 {
     (void)state;
@@ -329,6 +349,7 @@ int main(void)
         cmocka_unit_test(elements_are_fetched_behind_their_key),
         cmocka_unit_test(a_large_command_in_a_transaction_is_prepared),
         cmocka_unit_test(no_write_waits_that_is_small_or_has_its_rows_at_hand),
+        cmocka_unit_test(of_many_rows_the_loop_reads_only_the_first_even_if_none_sleeps),
         cmocka_unit_test(each_write_that_reads_much_is_rehearsed_before_the_log_alone),
         cmocka_unit_test(a_pipeline_goes_on_as_its_rows_come),
         cmocka_unit_test(a_write_does_not_wait_for_a_disk_that_hangs),
