@@ -91,6 +91,7 @@ static void forget_all(struct cache *c)
         c->cut->is_orphan = true;
     c->cut = NULL;
     gaps_clear(&c->gaps);
+    cache_drop_windows(c);
     c->bytes = c->dirty_bytes = c->frozen_bytes = 0;
     c->hand = 0;
     c->fresh_version = UINT64_MAX;
@@ -119,6 +120,8 @@ void cache_reset(struct cache *c, struct kv *kv)
 
 void cache_resize(struct cache *c, size_t size_bytes)
 {
+    if (size_bytes != c->size_bytes)
+        cache_drop_windows(c);
     c->size_bytes = size_bytes;
 }
 

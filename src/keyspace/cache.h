@@ -123,7 +123,7 @@ struct cache_cursor {
     } image;
     enum direction direction;
     bool inclusive;            /* key itself may be next */
-    bool is_small, is_last, has_image;
+    bool is_small, is_large, is_last, has_image;
     bool below_is_set, below_is_valid, below_is_taken; /* it stands on what was given last */
     uint64_t below_passed;     /* deleted rows in the store on the way to where below stands */
     struct gap_watch gaps;
@@ -143,6 +143,8 @@ void cache_cursor_open(struct cache *c, struct cache_cursor *cursor, struct byte
 /* Said of a cursor that was just opened, with both bounds: the rows within them are few. What the
  * store has of them is kept together, for the next walk within the same bounds. */
 void cache_cursor_expect_few(struct cache_cursor *cursor);
+/* Or: they are many, and live. Those where walks begin often are kept (kv/kv_windows.h). */
+void cache_cursor_expect_many(struct cache_cursor *cursor);
 /* Or: nobody will read what the store has of them again. */
 void cache_cursor_expect_end(struct cache_cursor *cursor);
 /* The walk pauses behind about so many rows, deleted ones too: cache_cursor_next() returns false,

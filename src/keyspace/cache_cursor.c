@@ -11,9 +11,11 @@
 #include "keyspace/cache_rows.h"
 
 #include "base/encode.h"
+#include "kv/kv_windows.h"
 
 #define GROUP_KEY offsetof(struct group, key)
 #define AHEAD 6 /* rows that a walk prefetches: they lie all over the memory */
+#define WINDOWS_SHARE 32 /* they take this part of the cache's size, beside it */
 #define ROW_KEY offsetof(struct row, key)
 
 static struct level *level_at(struct cache *c, int i)
@@ -84,6 +86,12 @@ void cache_cursor_expect_few(struct cache_cursor *cursor)
 {
     CHECK(!cursor->below_is_set);
     cursor->is_small = true;
+}
+
+void cache_cursor_expect_many(struct cache_cursor *cursor)
+{
+    CHECK(!cursor->below_is_set);
+    cursor->is_large = true;
 }
 
 void cache_cursor_expect_end(struct cache_cursor *cursor)
@@ -357,14 +365,32 @@ static void below_step(struct cache_cursor *cursor)
                                                          : kv_iterator_prev(cursor->below));
 }
 
+void cache_drop_windows(struct cache *c)
+{
+    kv_windows_free(c->windows);
+    c->windows = NULL;
+}
+
+static struct kv_iterator *iterate(const struct cache_cursor *cursor, struct kv_range range)
+{
+    struct cache *c = cursor->cache;
+    if (cursor->is_last)
+        return kv_iterate_once(c->kv, range);
+    const bool is_for_one_read = c->size_bytes == 0 || c->record != NULL;
+    if (!cursor->is_large || is_for_one_read)
+        return kv_iterate(c->kv, range);
+    if (c->windows == NULL)
+        c->windows = kv_windows_new(c->kv, c->size_bytes / WINDOWS_SHARE);
+    return kv_windows_iterate(c->windows, range);
+}
+
 static void below_open(struct cache_cursor *cursor)
 {
     const struct kv_range range = {buf_bytes(&cursor->lower), buf_bytes(&cursor->upper)};
     if (cursor->is_small)
         cursor->has_image = cache_image_get(cursor->cache, range, &cursor->image);
     if (!cursor->has_image)
-        cursor->below = cursor->is_last ? kv_iterate_once(cursor->cache->kv, range)
-                                        : kv_iterate(cursor->cache->kv, range);
+        cursor->below = iterate(cursor, range);
 }
 
 /* Puts what is below on the first row at or beyond the cursor's key. */

@@ -106,6 +106,7 @@ struct cache {
     uint64_t range_lap;     /* up to this lap the hand sweeps void rows */
     bool has_tentative_ranges;
     uint64_t ingest_epoch;  /* images of this epoch or before are stale; 0: none was ingested */
+    struct kv_windows *windows; /* of the store since the last ingest; NULL: none yet */
     struct gaps gaps;       /* between rows that can be seen, in any source */
     uint64_t fresh_version; /* items of this version on are not in the store */
     enum { WARM_NOT_YET, WARM_READING, WARM, WARM_NEVER } warmth; /* WARM: the notes count */
@@ -131,6 +132,8 @@ struct cache {
     size_t bytes, dirty_bytes, frozen_bytes;
     uint64_t hits, misses, evictions, passed;
 };
+
+void cache_drop_windows(struct cache *c);
 
 static inline bool row_is_dirty(const struct cache *c, const struct row *row)
 {

@@ -313,6 +313,8 @@ static void open_space(struct object *o, struct object_cursor *cursor)
                       bytes_of(upper, sizeof(upper)), cursor->direction);
     if (o->count <= SMALL_COUNT && o->items_bytes <= SMALL_BYTES)
         cache_cursor_expect_few(&cursor->rows);
+    else
+        cache_cursor_expect_many(&cursor->rows);
 }
 
 void rows_seek(struct object *o, struct object_cursor *cursor, struct bytes from)

@@ -106,12 +106,17 @@ void kv_stats(struct kv *kv, struct kv_stats *stats, struct buf *text)
 
 struct kv_iterator *kv_iterate(struct kv *kv, struct kv_range range)
 {
-    return kv->ops->iterate(kv, range, false);
+    return kv->ops->iterate(kv, range, KV_WALK_PLAIN);
 }
 
 struct kv_iterator *kv_iterate_once(struct kv *kv, struct kv_range range)
 {
-    return kv->ops->iterate(kv, range, true);
+    return kv->ops->iterate(kv, range, KV_WALK_ONCE);
+}
+
+struct kv_iterator *kv_iterate_near(struct kv *kv, struct kv_range range)
+{
+    return kv->ops->iterate(kv, range, KV_WALK_NEAR);
 }
 
 bool kv_iterator_first(struct kv_iterator *i)

@@ -81,6 +81,9 @@ struct kv_iterator {
 struct kv_iterator *kv_iterate(struct kv *kv, struct kv_range range);
 /* Of rows that nobody will read again: they take no room in the cache of blocks. */
 struct kv_iterator *kv_iterate_once(struct kv *kv, struct kv_range range);
+/* To read ahead: a move may give up behind so many deleted rows, with STATUS_BUSY. */
+#define KV_NEAR_ROWS 128
+struct kv_iterator *kv_iterate_near(struct kv *kv, struct kv_range range);
 bool kv_iterator_first(struct kv_iterator *i);
 bool kv_iterator_last(struct kv_iterator *i);
 bool kv_iterator_seek(struct kv_iterator *i, struct bytes key);      /* first row >= key */

@@ -1,11 +1,13 @@
 /* kv_backend.h -- what a disk and its databases have to provide. Included by the backends and the
- * two files that pass calls on (kv.c, disk.c), by nobody else. */
+ * files that pass calls on (kv.c, disk.c, kv_windows.c), by nobody else. */
 
 #ifndef KV_KV_BACKEND_H
 #define KV_KV_BACKEND_H
 
 #include "kv/disk.h"
 #include "kv/kv.h"
+
+enum kv_walk { KV_WALK_PLAIN, KV_WALK_ONCE, KV_WALK_NEAR }; /* kv_iterate() and its kin */
 
 struct kv_ops {
     void (*close)(struct kv *kv);
@@ -25,7 +27,7 @@ struct kv_ops {
     enum status (*checkpoint)(struct kv *kv, const char *path, struct error *e);
     void (*stats)(struct kv *kv, struct kv_stats *stats, struct buf *text);
 
-    struct kv_iterator *(*iterate)(struct kv *kv, struct kv_range range, bool once);
+    struct kv_iterator *(*iterate)(struct kv *kv, struct kv_range range, enum kv_walk how);
     bool (*first)(struct kv_iterator *i);
     bool (*last)(struct kv_iterator *i);
     bool (*seek)(struct kv_iterator *i, struct bytes key);

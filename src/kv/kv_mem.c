@@ -362,9 +362,9 @@ static struct mem_iterator *iterator_of(struct kv_iterator *i)
     return container_of(i, struct mem_iterator, base);
 }
 
-static struct kv_iterator *mem_iterate(struct kv *kv, struct kv_range range, bool once)
+static struct kv_iterator *mem_iterate(struct kv *kv, struct kv_range range, enum kv_walk how)
 {
-    (void)once;
+    (void)how;
     struct kv_mem *k = kv_mem_of(kv);
     struct mem_iterator *i = xcalloc(1, sizeof(*i));
     i->base.ops = &mem_kv_ops;

@@ -290,9 +290,9 @@ static enum status rocks_get(struct kv *kv, struct bytes key, struct buf *value,
     return rocks_get_with(rocks_of(kv), rocks_of(kv)->read_options, key, value, e);
 }
 
-static struct kv_iterator *rocks_iterate(struct kv *kv, struct kv_range range, bool once)
+static struct kv_iterator *rocks_iterate(struct kv *kv, struct kv_range range, enum kv_walk how)
 {
-    return rocks_iterate_at(rocks_of(kv), NULL, range, once);
+    return rocks_iterate_at(rocks_of(kv), NULL, range, how);
 }
 
 static enum status rocks_get_many(struct kv *kv, struct kv_keys keys, struct kv_result *results,

@@ -59,7 +59,7 @@ void rocks_snapshots_wait(struct kv_rocks *k);
 
 /* The iterators' part of struct kv_ops. snapshot NULL: now. */
 struct kv_iterator *rocks_iterate_at(struct kv_rocks *k, const rocksdb_snapshot_t *snapshot,
-                                     struct kv_range range, bool once);
+                                     struct kv_range range, enum kv_walk how);
 bool rocks_first(struct kv_iterator *i);
 bool rocks_last(struct kv_iterator *i);
 bool rocks_seek(struct kv_iterator *i, struct bytes key);

@@ -33,11 +33,11 @@ static enum status snapshot_get(struct kv *kv, struct bytes key, struct buf *val
     return rocks_get_with(snapshot_of(kv)->of, snapshot_of(kv)->options, key, value, e);
 }
 
-static struct kv_iterator *snapshot_iterate(struct kv *kv, struct kv_range range, bool once)
+static struct kv_iterator *snapshot_iterate(struct kv *kv, struct kv_range range, enum kv_walk how)
 {
     const struct snapshot *s = snapshot_of(kv);
     /* Long walks would push all other blocks out of the cache. */
-    return rocks_iterate_at(s->of, s->at, range, once || !s->is_brief);
+    return rocks_iterate_at(s->of, s->at, range, s->is_brief ? how : KV_WALK_ONCE);
 }
 
 /* By default a writer would wait for as long as readers overlap. */

@@ -20,6 +20,7 @@
 /* A move past more starts than these went over deleted rows: of the rest only the last is looked
  * at. */
 #define STARTS_PER_MOVE_MAX 4
+#define GAVE_UP "Result incomplete" /* the text of Status::Incomplete */
 #define MOVES_AGAIN_MAX 5 /* on a disk that reads one thing now, and another then */
 
 struct rocks_iterator {
@@ -60,12 +61,14 @@ static const struct rocks_iterator *const_iterator_of(const struct kv_iterator *
 
 /* ---- making and freeing ---- */
 
-static void make_options(struct rocks_iterator *i, struct kv_range range, bool once)
+static void make_options(struct rocks_iterator *i, struct kv_range range, enum kv_walk how)
 {
     i->options = rocksdb_readoptions_create();
     rocksdb_readoptions_set_snapshot(i->options, i->snapshot);
     rocksdb_readoptions_set_verify_checksums(i->options, 1);
-    rocksdb_readoptions_set_fill_cache(i->options, !once);
+    rocksdb_readoptions_set_fill_cache(i->options, how != KV_WALK_ONCE);
+    if (how == KV_WALK_NEAR)
+        rocksdb_readoptions_set_max_skippable_internal_keys(i->options, KV_NEAR_ROWS);
     buf_append_bytes(&i->from, range.from);
     buf_append_bytes(&i->to, range.to);
     if (i->from.size > 0)
@@ -108,7 +111,7 @@ static void close_rows(struct rocks_iterator *i)
 }
 
 struct kv_iterator *rocks_iterate_at(struct kv_rocks *k, const rocksdb_snapshot_t *snapshot,
-                                     struct kv_range range, bool once)
+                                     struct kv_range range, enum kv_walk how)
 {
     struct rocks_iterator *i = xcalloc(1, sizeof(*i));
     i->base.ops = k->base.ops;
@@ -117,7 +120,7 @@ struct kv_iterator *rocks_iterate_at(struct kv_rocks *k, const rocksdb_snapshot_
     rocksdb_set_perf_level(rocksdb_enable_count);
     i->counters = rocksdb_perfcontext_create();
     i->ranges_passed = count_ranges_passed(i);
-    make_options(i, range, once);
+    make_options(i, range, how);
     open_rows(i);
     while (!rocks_starts_are_newest(&k->starts, i->starts, k->db)) { /* files came or went */
         close_rows(i);
@@ -413,5 +416,9 @@ enum status rocks_iterator_status(const struct kv_iterator *base, struct error *
         return fail(e, i->error.status, "%s", i->error.text);
     char *text = NULL;
     rocksdb_iter_get_error(i->rows, &text);
+    if (text != NULL && strstr(text, GAVE_UP) == text) {
+        rocksdb_free(text);
+        return fail(e, STATUS_BUSY, "too many deleted rows");
+    }
     return rocks_read_failed(i->kv, text, e);
 }

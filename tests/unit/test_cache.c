@@ -271,6 +271,8 @@ static void walk(struct run *r)
                       is_unbounded ? BYTES_NONE : buf_bytes(&r->model.keys[upper]), direction);
     if (is_small)
         cache_cursor_expect_few(&cursor);
+    else if (!is_unbounded && lower % 4 != 0)
+        cache_cursor_expect_many(&cursor);
     size_t at = direction == FORWARD ? lower : upper - 1; /* the first that may come */
     bool may_come = lower < upper;
     for (uint64_t steps = prng_below(&r->prng, 100); steps > 0; steps--) {
