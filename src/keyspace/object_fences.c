@@ -488,9 +488,16 @@ void object_seek_index(struct object *o, struct object_cursor *cursor, uint8_t s
         skip(cursor, index - p.before, &subkey);
         return;
     }
+    const uint64_t steps = o->count - index - p.before;
+    if (index < steps) {
+        keyspace_touch(o->keyspace, steps - index); /* a script pays the same on every version */
+        object_seek(o, cursor, space, BYTES_NONE, BACKWARD);
+        skip(cursor, index, &subkey);
+        return;
+    }
     struct object_cursor there;
     object_seek(o, &there, space, p.lower, FORWARD);
-    skip(&there, o->count - index - p.before, &subkey);
+    skip(&there, steps, &subkey);
     object_seek(o, cursor, space, subkey, BACKWARD);
     object_cursor_close(&there);
 }

@@ -165,16 +165,21 @@ static void check_tree(struct object *o)
 static void check_place(struct object *o, uint64_t index, struct bytes subkey)
 {
     const enum direction directions[] = {FORWARD, BACKWARD};
+    uint64_t paid[2];
     assert_int_equal(object_rank(o, SPACE_SCORE, subkey), index);
     for (int i = 0; i < 2; i++) {
         struct object_cursor cursor;
         struct bytes found, nothing;
+        const uint64_t before = keyspace_touched(o->keyspace);
         object_seek_index(o, &cursor, SPACE_SCORE, i == 0 ? index : o->count - 1 - index,
                           directions[i]);
         assert_true(object_next(&cursor, &found, &nothing));
         assert_true(bytes_equal(found, subkey));
         object_cursor_close(&cursor);
+        paid[i] = keyspace_touched(o->keyspace) - before;
     }
+    if (o->fields_size > 0) /* scripts pay for the way from the block's begin, whichever is taken */
+        assert_int_equal(paid[1], paid[0] + 1);
 }
 
 /* All ranks by one walk, every step-th by the fences. */
