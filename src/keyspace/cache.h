@@ -95,8 +95,9 @@ void cache_put(struct cache *c, struct bytes key, struct bytes value);
 uint8_t *cache_put_space(struct cache *c, struct bytes key, size_t value_size);
 
 void cache_del(struct cache *c, struct bytes key);
-/* The row that is about to be changed has this value: a savepoint need not read the store. */
-void cache_know(struct cache *c, struct bytes key, struct bytes value);
+/* The row that is about to be changed has this value, or with NULL is not there: a savepoint need
+ * not read the store. */
+void cache_know(struct cache *c, struct bytes key, const struct bytes *value);
 
 /* Drops all rows in [from, to), as one range tombstone; at once, whatever their number. Each
  * slows all reads a little until it was flushed, so at most CACHE_RANGES_MAX may stand

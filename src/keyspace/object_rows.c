@@ -191,6 +191,7 @@ static void follow(struct object *o, uint8_t space, struct bytes value, struct b
     buf_append_bytes(joined, value);
     buf_append_bytes(joined, subkey);
     const struct bytes key = row_key(o, space, buf_bytes(joined));
+    cache_know(o->keyspace->cache, key, put ? NULL : &BYTES_NONE);
     if (put)
         keyspace_row_put(o->keyspace, key, BYTES_NONE);
     else
@@ -242,8 +243,15 @@ bool rows_put(struct object *o, uint8_t space, struct bytes subkey, struct bytes
     return !is_there;
 }
 
+static void know(struct object *o, uint8_t space, struct bytes subkey, const struct bytes *value)
+{
+    if (o->keyspace->savepoint_count > 0)
+        cache_know(o->keyspace->cache, row_key(o, space, subkey), value);
+}
+
 void rows_put_new(struct object *o, uint8_t space, struct bytes subkey, struct bytes value)
 {
+    know(o, space, subkey, NULL);
     o->dirty = true;
     put_row(o, space, subkey, value, NULL);
 }
@@ -271,14 +279,14 @@ bool rows_del(struct object *o, uint8_t space, struct bytes subkey)
 struct bytes rows_know_member(struct object *zset, struct bytes scored)
 {
     const struct bytes member = bytes_from(scored, SCORE_SIZE);
-    cache_know(zset->keyspace->cache, row_key(zset, SPACE_MEMBER, member),
-               bytes_of(scored.data, SCORE_SIZE));
+    const struct bytes score = bytes_of(scored.data, SCORE_SIZE);
+    know(zset, SPACE_MEMBER, member, &score);
     return member;
 }
 
 void rows_del_known(struct object *o, uint8_t space, struct bytes subkey, struct bytes value)
 {
-    cache_know(o->keyspace->cache, row_key(o, space, subkey), value);
+    know(o, space, subkey, &value);
     del_row(o, space, subkey, value);
 }
 

@@ -115,6 +115,7 @@ static const struct example probed[] = {
     {"xackdel x g IDS 2 5 9", "*2\r\n:1", 1 + 2 * 3, 2},
     {"xclaim x g c 0 5 300 JUSTID", "*2", 1 + 5, 2},
     {"xreadgroup GROUP g c NOACK STREAMS x >", "*1", 2, 2},
+    {"xreadgroup GROUP g c STREAMS x >", "*1", 2, 2 + 100},
     {"httl h FIELDS 2 f1 f2", "*2\r\n:99", 4, 0},
     {"hset h f1 w f2 w", ":0", 4, 0},
     {"hmget h f1 f2", "*2", 2, 0},
