@@ -1,0 +1,58 @@
+"""queue_tests.py -- the ends of large objects, whose rows come from windows, readers or files (src/kv/kv_windows.h)."""
+import os
+import random
+import shutil
+
+from avow import Client, Cluster, Skipped
+from cold_tests import pipeline
+from import_tests import Source
+
+ELEMENTS = 6000
+CALL = "return redis.call(unpack(ARGV))"
+
+
+def additions(n: int, score: int) -> list[str]:
+    return [f"RPUSH l {n % 500}", f"ZADD z {score} m{n}", f"XADD x {n} f {'v' * (n % 200 + 1)}"]
+
+
+def some_command(chance: random.Random, last: int) -> str:
+    few = chance.choice([1, 1, 1, 2, 20])
+    ids = " ".join(str(chance.randrange(last - ELEMENTS, last) + 1) for _ in range(few))
+    consumer = chance.choice("abc")
+    return chance.choice([
+        f"LPOP l {few}", "RPOPLPUSH l l", f"LTRIM l 0 -{few}", f"LREM l {few} {last % 500}", "LRANGE l 0 140", "LRANGE l -3 -1",
+        f"ZPOPMIN z {few}", f"ZPOPMAX z {few}", f"ZREVRANGE z {few - 1} 30", "ZRANGEBYSCORE z -inf +inf LIMIT 0 2",
+        f"ZINCRBY z {few * 100} m{chance.randrange(last)}", "ZCOUNT z 2000 4000",
+        f"XTRIM x MAXLEN {ELEMENTS - 500}", f"XDEL x {ids}", "XRANGE x - + COUNT 3", "XREVRANGE x + - COUNT 3",
+        f"XREADGROUP GROUP g {consumer} COUNT {few * 8} STREAMS x >", f"XREADGROUP GROUP g {consumer} COUNT 2 STREAMS x 0",
+        f"XACK x g {ids}", f"XCLAIM x g {consumer} 0 {ids}", f"XAUTOCLAIM x g {consumer} 0 0 COUNT {few}", "XPENDING x g"])
+
+
+def queues_and_rankings_answer_as_redis_through_flushes_and_kills() -> None:
+    """With AVOW_OLD_SERVER one node is that build, and has to write the same rows."""
+    if shutil.which("redis-server") is None:
+        raise Skipped("no redis-server")
+    chance, last = random.Random(1), ELEMENTS
+    with Source("redis-server") as redis, Cluster(3, namespaces=False) as cluster:
+        cluster.nodes[1].options = ["--cache-size", "1mb"]
+        cluster.nodes[2].server = os.environ.get("AVOW_OLD_SERVER", cluster.nodes[2].server)
+        cluster.form()
+        texts = [text for n in range(1, last + 1) for text in additions(n, n)] + ["XGROUP CREATE x g 0"]
+        for step in range(24):
+            node = cluster.nodes[step % 3]
+            requests: list[list[object]] = [[*(["EVAL", CALL, 0] if chance.random() < 0.2 else []), *text.split()] for text in texts]
+            for text, ours, theirs in zip(texts, pipeline(Client(node.address), requests), pipeline(redis.client, requests)):
+                assert ours == theirs, f"step {step}, {text}: {ours!r}, but Redis {theirs!r}"
+            chance.choice(cluster.nodes).call("SAVE")
+            if step % 7 == 3:
+                node.kill()
+                node.start()
+                cluster.wait_writable(nodes=[node])
+            texts = []
+            for last in range(last + 1, last + 200):
+                texts += additions(last, chance.randrange(ELEMENTS)) + [some_command(chance, last) for _ in range(2)]
+        cluster.check_equal()
+        cluster.check_logs()
+
+
+TESTS = [queues_and_rankings_answer_as_redis_through_flushes_and_kills]
