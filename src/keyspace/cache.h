@@ -153,6 +153,10 @@ void cache_cursor_expect_end(struct cache_cursor *cursor);
 void cache_cursor_set_steps(struct cache_cursor *cursor, uint64_t steps_max);
 /* Continues at the first row at or behind (FORWARD) / at or before (BACKWARD) from. */
 void cache_cursor_seek(struct cache_cursor *cursor, struct bytes from);
+/* Of a BACKWARD cursor with bounds, before its first step: that one passes few deleted rows. */
+bool cache_cursor_is_near_last(struct cache_cursor *cursor);
+/* The row that it gave is known to be its last: later walks need not pass what lies behind. */
+void cache_cursor_note_last(struct cache_cursor *cursor);
 /* The next row, borrowed until the next step; false at the end. */
 bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct bytes *value);
 void cache_cursor_close(struct cache_cursor *cursor);

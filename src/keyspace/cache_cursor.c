@@ -371,17 +371,24 @@ void cache_drop_windows(struct cache *c)
     c->windows = NULL;
 }
 
-static struct kv_iterator *iterate(const struct cache_cursor *cursor, struct kv_range range)
+/* NULL: it uses none. */
+static struct kv_windows *windows_of(const struct cache_cursor *cursor)
 {
     struct cache *c = cursor->cache;
-    if (cursor->is_last)
-        return kv_iterate_once(c->kv, range);
     const bool is_for_one_read = c->size_bytes == 0 || c->record != NULL;
     if (!cursor->is_large || is_for_one_read)
-        return kv_iterate(c->kv, range);
+        return NULL;
     if (c->windows == NULL)
         c->windows = kv_windows_new(c->kv, c->size_bytes / WINDOWS_SHARE);
-    return kv_windows_iterate(c->windows, range);
+    return c->windows;
+}
+
+static struct kv_iterator *iterate(const struct cache_cursor *cursor, struct kv_range range)
+{
+    struct kv_windows *windows = windows_of(cursor);
+    if (windows != NULL)
+        return kv_windows_iterate(windows, range);
+    return (cursor->is_last ? kv_iterate_once : kv_iterate)(cursor->cache->kv, range);
 }
 
 static void below_open(struct cache_cursor *cursor)
@@ -550,6 +557,31 @@ static void pass_gap(struct cache_cursor *cursor, struct stretch *s)
     cursor->below_passed = keeps_below ? below_passed : 0;
     note_gap(cursor, s, edge_of(cursor, cursor->place, cursor->inclusive));
     *s = stretch_from(cursor);
+}
+
+bool cache_cursor_is_near_last(struct cache_cursor *cursor)
+{
+    CHECK(cursor->direction == BACKWARD && !cursor->below_is_set);
+    struct cache *c = cursor->cache;
+    const struct kv_range range = {buf_bytes(&cursor->lower), buf_bytes(&cursor->upper)};
+    if (cursor->is_small || store_has_none(c, range.from, range.to))
+        return true;
+    struct stretch s = stretch_from(cursor);
+    pass_gap(cursor, &s);
+    struct kv_windows *windows = windows_of(cursor);
+    struct kv_iterator *i = windows != NULL ? kv_windows_iterate_near(windows, range)
+                                            : kv_iterate_near(c->kv, range);
+    const bool is_near =
+        kv_iterator_seek_back(i, cursor->place) || kv_iterator_status(i, NULL) == STATUS_OK;
+    kv_iterator_free(i);
+    return is_near;
+}
+
+void cache_cursor_note_last(struct cache_cursor *cursor)
+{
+    struct stretch s = stretch_from(cursor);
+    s.passed = GAP_ROWS;
+    note_last_gap(cursor, &s);
 }
 
 /* --- steps ------------------------------------------------------------------------------------ */

@@ -471,6 +471,19 @@ static void seek_by_steps(struct object *o, struct object_cursor *cursor, uint8_
     object_cursor_close(&back);
 }
 
+/* false: many deleted rows lie above the highest member; no cursor is open. */
+static bool seek_from_top(struct object *zset, struct object_cursor *cursor, uint64_t index)
+{
+    struct bytes subkey;
+    object_seek(zset, cursor, SPACE_SCORE, BYTES_NONE, BACKWARD);
+    if (!cache_cursor_is_near_last(&cursor->rows)) {
+        object_cursor_close(cursor);
+        return false;
+    }
+    skip(cursor, index, &subkey);
+    return true;
+}
+
 void object_seek_index(struct object *o, struct object_cursor *cursor, uint8_t space,
                        uint64_t index, enum direction direction)
 {
@@ -489,15 +502,15 @@ void object_seek_index(struct object *o, struct object_cursor *cursor, uint8_t s
         return;
     }
     const uint64_t steps = o->count - index - p.before;
-    if (index < steps) {
-        keyspace_touch(o->keyspace, steps - index); /* a script pays the same on every version */
-        object_seek(o, cursor, space, BYTES_NONE, BACKWARD);
-        skip(cursor, index, &subkey);
+    if (index < steps && seek_from_top(o, cursor, index)) {
+        keyspace_touch(o->keyspace, steps - index); /* a script pays the same either way */
         return;
     }
     struct object_cursor there;
     object_seek(o, &there, space, p.lower, FORWARD);
     skip(&there, steps, &subkey);
+    if (index == 0)
+        cache_cursor_note_last(&there.rows);
     object_seek(o, cursor, space, subkey, BACKWARD);
     object_cursor_close(&there);
 }

@@ -32,7 +32,7 @@ struct walk {
     struct window *window; /* that has its row; NULL: below has, or it has none */
     uint32_t at;
     struct kv_iterator *below; /* NULL until it is needed */
-    bool is_on_row_below;
+    bool is_near, is_on_row_below;
     uint32_t seeks; /* of the place where below began; its last row inherits them */
     uint32_t steps; /* of below since then */
     uint64_t passed;
@@ -202,7 +202,7 @@ static bool is_in_range(const struct walk *w, struct bytes edge, bool forward)
 static bool seek_below(struct walk *w, struct bytes edge, bool forward)
 {
     if (w->below == NULL)
-        w->below = kv_iterate(w->all->kv, w->range);
+        w->below = (w->is_near ? kv_iterate_near : kv_iterate)(w->all->kv, w->range);
     w->is_on_row_below = window_seek(w->below, edge, forward, &w->passed);
     count_seek(w, edge, forward);
     return w->is_on_row_below;
@@ -338,4 +338,11 @@ struct kv_iterator *kv_windows_iterate(struct kv_windows *all, struct kv_range r
     *w = (struct walk){.base.ops = &ops, .all = all, .range = range};
     all->walks++;
     return &w->base;
+}
+
+struct kv_iterator *kv_windows_iterate_near(struct kv_windows *all, struct kv_range range)
+{
+    struct kv_iterator *i = kv_windows_iterate(all, range);
+    walk_of(i)->is_near = true;
+    return i;
 }

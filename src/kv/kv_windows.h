@@ -18,7 +18,9 @@ struct kv_windows *kv_windows_new(struct kv *kv, size_t bytes_max);
 void kv_windows_free(struct kv_windows *all); /* no iterator may be left; NULL is fine */
 size_t kv_windows_bytes(const struct kv_windows *all);
 
-/* As kv_iterate(), but range has an end, and is borrowed until the iterator is freed. */
+/* As kv_iterate() and kv_iterate_near(), but range has an end, and is borrowed until the iterator
+ * is freed. */
 struct kv_iterator *kv_windows_iterate(struct kv_windows *all, struct kv_range range);
+struct kv_iterator *kv_windows_iterate_near(struct kv_windows *all, struct kv_range range);
 
 #endif

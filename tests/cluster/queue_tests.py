@@ -4,7 +4,7 @@ import random
 import shutil
 
 from avow import Client, Cluster, Skipped
-from cold_tests import pipeline
+from cold_tests import bytes_read, need_read_counts, pipeline, value
 from import_tests import Source
 
 ELEMENTS = 6000
@@ -55,4 +55,26 @@ def queues_and_rankings_answer_as_redis_through_flushes_and_kills() -> None:
         cluster.check_logs()
 
 
-TESTS = [queues_and_rankings_answer_as_redis_through_flushes_and_kills]
+def the_top_of_a_ranking_is_found_without_passing_what_was_above_it() -> None:
+    need_read_counts()
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        for first in range(0, 40000, 1000):
+            node.call("ZADD", "z", *(word for i in range(first, first + 1000) for word in (i, value(i, 100))))
+        node.call("SAVE")
+        assert node.call("ZREMRANGEBYRANK", "z", 32000, -1) == 8000
+        node.call("SAVE")
+        node.kill()
+        node.start("--cache-size", "2mb")  # a state that fits would be read as a whole
+        cluster.wait_writable()
+        before = bytes_read(node)[0]
+        assert node.call("ZPOPMAX", "z") == [value(31999, 100), b"31999"]
+        read = bytes_read(node)[0] - before
+        assert read < 8000 * 100 / 2, f"it read {read} bytes"
+        node.call("ZADD", "z", 35000, "new")
+        assert node.call("ZREVRANGE", "z", 0, 1) == [b"new", value(31998, 100)]
+
+
+TESTS = [queues_and_rankings_answer_as_redis_through_flushes_and_kills,
+         the_top_of_a_ranking_is_found_without_passing_what_was_above_it]
