@@ -274,6 +274,7 @@ const struct command array_range_commands[] = {
     {.name = "ardelrange", .run = ardelrange, .arity = -4, .level = ARRAY_LEVEL,
      .flags = CMD_WRITE,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
+     .write_walks = 1,
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Deletes the elements within ranges of indexes."},

@@ -148,6 +148,9 @@ struct command {
     const char *reads_like;    /* a write that reads such rows: what is rehearsed in its stead, with
                                   $1 to $9 for its arguments, $2+ for all from one on. NULL: none */
     bool reads_much;           /* they may be many: that is done before it goes into the log */
+    bool draws;                /* they depend on its entry's seed: that is done once it is there */
+    uint8_t write_walks;       /* a write that no read is like: with so many arguments or more it
+                                  is rehearsed itself, if its keys are small. 0: never */
     bool has_patterns;         /* an argument with a '*' makes it read keys that it does not name */
     const char *group;         /* "string", "generic", "connection" ... */
     const char *since, *complexity, *summary;

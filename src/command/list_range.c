@@ -274,6 +274,7 @@ static void lpos(struct exec *x)
 const struct command list_range_commands[] = {
     {.name = "linsert", .run = linsert, .arity = 5, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_INSERT)},
+     .write_walks = 1,
      .acl = ACL_LIST, .group = "list", .since = "2.2.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Inserts an element beside another."},
@@ -287,6 +288,7 @@ const struct command list_range_commands[] = {
      .summary = "Elements by a range of indexes."},
     {.name = "lrem", .run = lrem, .arity = 4, .flags = CMD_WRITE,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
+     .write_walks = 1,
      .acl = ACL_LIST, .group = "list", .since = "1.0.0", .complexity = "O(N+M)",
      .makes_much = 1,
      .summary = "Takes out elements of a value."},

@@ -6,8 +6,10 @@
 
 #include "base/panic.h"
 #include "base/prng.h"
+#include "command/keyspec.h"
 #include "command/long_read.h"
 #include "command/settings.h"
+#include "keyspace/object.h"
 #include "keyspace/view.h"
 
 #define ROWS_BYTES_MAX ((size_t)8 << 20) /* it keeps the rows that it has read */
@@ -18,7 +20,7 @@ struct rehearsal {
     const struct command *command;
     struct settings settings;
     uint8_t hash_key[SIPHASH_KEY_SIZE];
-    uint64_t seed, store_version;
+    uint64_t seed, store_version, now_ms;
     struct buf rows; /* cache_record() */
     uint32_t tag;
     uint32_t db, level, arg_count;
@@ -27,7 +29,7 @@ struct rehearsal {
 
 struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed, uint32_t tag)
 {
-    CHECK(x->command->walks);
+    CHECK(x->command->walks || x->command->write_walks > 0);
     size_t size = sizeof(struct rehearsal) + x->arg_count * sizeof(struct bytes);
     for (uint32_t i = 0; i < x->arg_count; i++)
         size += x->args[i].size;
@@ -36,6 +38,7 @@ struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed, uint32_t ta
                             .settings = *x->settings,
                             .seed = seed,
                             .store_version = cache_store_version(keyspace_cache(x->keyspace)),
+                            .now_ms = keyspace_now(x->keyspace),
                             .tag = tag,
                             .db = x->db,
                             .level = x->level,
@@ -50,8 +53,29 @@ struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed, uint32_t ta
     return r;
 }
 
+static bool has_small_keys(struct exec *x)
+{
+    struct key_list keys;
+    bool are_small = keyspec_extract(x, &keys);
+    for (size_t i = 0; are_small && i < keys.count; i++) {
+        struct object o;
+        object_open(x->keyspace, x->db, x->args[keys.keys[i].position], &o);
+        are_small = o.size_bytes <= REHEARSED_KEY_BYTES;
+        object_close(&o);
+    }
+    return are_small;
+}
+
+static void tell_nobody(void *context, const struct exec *x, const struct key_change *change)
+{
+    (void)context;
+    (void)x;
+    (void)change;
+}
+
 static void run_on(struct rehearsal *r, struct keyspace *keyspace)
 {
+    static const struct exec_host host = {.changed = tell_nobody};
     struct prng chance;
     struct arena arena;
     struct buf out = {0};
@@ -67,12 +91,18 @@ static void run_on(struct rehearsal *r, struct keyspace *keyspace)
         .chance = &chance,
         .arena = &arena,
         .reply = {.out = &out, .protocol = 2, .size_max = LONG_READ_BYTES},
+        .host = &host,
         .level = r->level,
         .made_max = LONG_READ_BYTES,
         .long_rows = LONG_READ_ROWS,
         .rehearsal = r,
     };
-    r->command->run(&x);
+    if (r->command->walks) {
+        r->command->run(&x);
+    } else if (has_small_keys(&x)) {
+        view_stored_write(keyspace, r->now_ms);
+        r->command->run(&x);
+    }
     arena_clear(&arena);
     buf_clear(&out);
 }

@@ -1,21 +1,25 @@
-/* rehearsal.h -- a read runs in another thread first, only so that the disk brings its rows.
+/* rehearsal.h -- a command runs in another thread first, only so that the disk brings its rows.
  *
- *     worker:     the command runs on the state of the last flush; its reply is dropped
+ *     worker:     it runs on the state of the last flush; its reply and changes are dropped
  *     data loop:  it runs on the state of now, and finds most of what it reads in memory
  *
  * That fetches what nobody can name beforehand: the rows at a rank, behind a cursor, of a draw.
- * Nothing depends on it but how long the data loop waits. Only for commands with .walks. */
+ * Nothing depends on it but how long the data loop waits. Only for commands with .walks or
+ * .write_walks. */
 
 #ifndef COMMAND_REHEARSAL_H
 #define COMMAND_REHEARSAL_H
 
 #include "command/command.h"
 
+/* Of each key of a write. Nothing else bounds its work, and the changes that it makes. */
+#define REHEARSED_KEY_BYTES ((uint64_t)4 << 20)
+
 struct kv;
 struct rehearsal;
 
-/* Of x's command, arguments, database, settings and level, which are copied. It draws by seed.
- * tag is the caller's. */
+/* Of x's command, arguments, database, settings, level and time, which are copied. It draws by
+ * seed. tag is the caller's. */
 struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed, uint32_t tag);
 uint32_t rehearsal_tag(const struct rehearsal *r);
 /* By any thread, on a snapshot of the state store. It ends early where the read is a long one

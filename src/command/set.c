@@ -584,6 +584,7 @@ const struct command set_commands[] = {
      .summary = "Moves a member to another set."},
     {.name = "spop", .run = spop, .arity = -2, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .reads_like = "srandmember $1+", .draws = true,
      .acl = ACL_SET, .group = "set", .since = "1.0.0", .complexity = "O(1)",
      .makes_much = 3,
      .summary = "Takes random members out.", .tips = "nondeterministic_output"},

@@ -147,6 +147,7 @@ const struct command stream_nack_commands[] = {
      .level = STREAM_LEVEL_RELEASED,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
      .probe = stream_probe_pending,
+     .write_walks = 1,
      .acl = ACL_STREAM,
      .group = "stream",
      .since = "8.8.0",

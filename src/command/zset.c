@@ -92,6 +92,55 @@ void zset_reply_pair(struct exec *x, struct bytes member, double score, bool nes
     reply_double(x, score);
 }
 
+/* --- probes: the fences where a member is, and where it goes ---------------------------------- */
+
+#define PROBED_MAX 16 /* members of one command: most of many would tell of the same fences */
+
+static bool probe_place(struct object *zset, struct bytes member, double score)
+{
+    uint8_t order[sizeof(uint64_t)];
+    if (isnan(score))
+        return true;
+    put_order(order, score);
+    return object_probe_fences(zset, bytes_of(order, sizeof(order)), member);
+}
+
+/* NaN: memory has none. Its row is told with the command's elements. */
+static double known_score(struct object *zset, struct bytes member)
+{
+    struct bytes value;
+    return object_peek(zset, SPACE_MEMBER, member, &value) ? zset_stored_score(value) : NAN;
+}
+
+static void probe_add(struct exec *x, struct object *o)
+{
+    uint32_t probed = 0;
+    for (uint32_t n = x->arg_count - 1; o->type == TYPE_ZSET && n >= 3; n -= 2) {
+        double score;
+        if (probed++ == PROBED_MAX || !bytes_to_double(x->args[n - 1], &score) ||
+            !probe_place(o, x->args[n], score) ||
+            !probe_place(o, x->args[n], known_score(o, x->args[n])))
+            return;
+    }
+}
+
+static void probe_increment(struct exec *x, struct object *o)
+{
+    double increment;
+    if (o->type != TYPE_ZSET || !bytes_to_double(x->args[2], &increment))
+        return;
+    const double old = known_score(o, x->args[3]);
+    if (probe_place(o, x->args[3], isnan(old) ? increment : old + increment))
+        probe_place(o, x->args[3], old);
+}
+
+static void probe_remove(struct exec *x, struct object *o)
+{
+    for (uint32_t n = 2; o->type == TYPE_ZSET && n < MIN(x->arg_count, 2 + PROBED_MAX); n++)
+        if (!probe_place(o, x->args[n], known_score(o, x->args[n])))
+            return;
+}
+
 /* --- ZADD, ZINCRBY, ZREM ---------------------------------------------------------------------- */
 
 /* Returns the argument of the first score. */
@@ -481,21 +530,25 @@ const struct command zset_commands[] = {
     {.name = "bzmpop", .run = bzmpop, .arity = -5, .flags = CMD_WRITE | CMD_BLOCKING |
          CMD_MOVABLE_KEYS,
      .keys = {KEY_COUNTED(2, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .write_walks = 1,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "7.0.0", .complexity = "O(K)",
      .makes_much = 1,
      .summary = "Pops from the first sorted set that has members, or waits."},
     {.name = "bzpopmax", .run = bzpopmax, .arity = -3, .flags = CMD_WRITE | CMD_NO_SCRIPT |
          CMD_BLOCKING | CMD_FAST,
      .keys = {KEY_RANGE(1, -2, 1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .write_walks = 1,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "5.0.0", .complexity = "O(log(N))",
      .summary = "Pops the highest member of the first sorted set that has any, or waits."},
     {.name = "bzpopmin", .run = bzpopmin, .arity = -3, .flags = CMD_WRITE | CMD_NO_SCRIPT |
          CMD_BLOCKING | CMD_FAST,
      .keys = {KEY_RANGE(1, -2, 1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .write_walks = 1,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "5.0.0", .complexity = "O(log(N))",
      .summary = "Pops the lowest member of the first sorted set that has any, or waits."},
     {.name = "zadd", .run = zadd, .arity = -4, .flags = CMD_WRITE | CMD_DENY_OOM | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)}, .elements = {.first = 3, .step = 2},
+     .probe = probe_add,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "1.2.0", .complexity = "O(log(N))",
      .summary = "Adds members with scores, or changes scores."},
     {.name = "zcard", .run = zcard, .arity = 2, .flags = CMD_READ | CMD_FAST,
@@ -504,10 +557,12 @@ const struct command zset_commands[] = {
      .summary = "How many members a sorted set has."},
     {.name = "zincrby", .run = zincrby, .arity = 4, .flags = CMD_WRITE | CMD_DENY_OOM | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_UPDATE)}, .elements = {.first = 3},
+     .probe = probe_increment,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "1.2.0", .complexity = "O(log(N))",
      .summary = "Adds to a member's score."},
     {.name = "zmpop", .run = zmpop, .arity = -4, .flags = CMD_WRITE | CMD_MOVABLE_KEYS,
      .keys = {KEY_COUNTED(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .write_walks = 1,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "7.0.0", .complexity = "O(K)",
      .makes_much = 1,
      .summary = "Pops from the first sorted set that has members."},
@@ -517,11 +572,13 @@ const struct command zset_commands[] = {
      .summary = "The scores of several members."},
     {.name = "zpopmax", .run = zpopmax, .arity = -2, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .write_walks = 1,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "5.0.0", .complexity = "O(log(N)*M)",
      .makes_much = 3,
      .summary = "Pops the members of highest score."},
     {.name = "zpopmin", .run = zpopmin, .arity = -2, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
+     .write_walks = 1,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "5.0.0", .complexity = "O(log(N)*M)",
      .makes_much = 3,
      .summary = "Pops the members of lowest score."},
@@ -536,6 +593,7 @@ const struct command zset_commands[] = {
      .summary = "The rank of a member, from the lowest score."},
     {.name = "zrem", .run = zrem, .arity = -3, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)}, .elements = {.first = 2, .step = 1},
+     .probe = probe_remove,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "1.2.0", .complexity = "O(M*log(N))",
      .summary = "Takes members out."},
     {.name = "zrevrank", .run = zrevrank, .arity = -3, .more_level = 4,

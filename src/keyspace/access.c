@@ -222,6 +222,8 @@ static void put(struct access *a, uint64_t key, uint32_t value, uint64_t now_s)
 
 void access_note(struct access *a, uint64_t key, uint64_t now_s)
 {
+    if (a == NULL)
+        return;
     if (a->use_count == USES_MAX)
         settle(a);
     a->uses[a->use_count++] = (struct use){key, now_s};

@@ -34,7 +34,7 @@ void access_resize(struct access *a, uint64_t keys, uint64_t now_s);
 /* Where something else was kept before, it begins anew. */
 void access_keep(struct access *a, enum access_kept kept, uint64_t now_s);
 
-/* A key is named by its hash. */
+/* A key is named by its hash. With a NULL nothing is noted. */
 void access_note(struct access *a, uint64_t key, uint64_t now_s);
 void access_forget(struct access *a, uint64_t key);
 

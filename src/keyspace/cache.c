@@ -277,6 +277,12 @@ bool cache_peek(const struct cache *c, struct bytes key, struct bytes *value)
     return true;
 }
 
+bool cache_is_dirty(const struct cache *c, struct bytes key)
+{
+    const struct row *row = row_find(c, key, table_hash(key));
+    return row != NULL && row_is_dirty(c, row);
+}
+
 uint64_t cache_store_version(const struct cache *c)
 {
     return c->ingest_epoch;
@@ -296,6 +302,12 @@ void cache_take(struct cache *c, struct bytes key, const struct bytes *value,
         memcpy(row_value(row), value->data, value->size);
     if (!row->is_absent)
         cache_note_read(c, hash);
+}
+
+void cache_keep_absence(struct cache *c, struct bytes key)
+{
+    if (cache_lacks(c, key))
+        row_keep(c, key, table_hash(key), 0)->is_absent = true;
 }
 
 void cache_record(struct cache *c, struct buf *rows)

@@ -71,6 +71,8 @@ bool cache_seems_to_lack(const struct cache *c, uint32_t asked);
 bool cache_has_all(const struct cache *c);
 /* The row as it is in memory, the store not looked at; false: it is not there. */
 bool cache_peek(const struct cache *c, struct bytes key, struct bytes *value);
+/* The row was changed, and is not in the store yet. */
+bool cache_is_dirty(const struct cache *c, struct bytes key);
 /* A walk within these bounds would ask the store: it may have rows there, which are not kept
  * together (cache_cursor_expect_few). */
 bool cache_walk_reads_store(const struct cache *c, struct bytes lower, struct bytes upper);
@@ -82,6 +84,8 @@ uint64_t cache_store_version(const struct cache *c);
  * it still counts. */
 void cache_take(struct cache *c, struct bytes key, const struct bytes *value,
                 uint64_t store_version);
+/* cache_get() has just found no such row: the next one is not to ask the store. */
+void cache_keep_absence(struct cache *c, struct bytes key);
 /* From now on each row that cache_get() finds in the store is appended to *rows. */
 void cache_record(struct cache *c, struct buf *rows);
 /* cache_take() of what another cache on the same store has recorded. Returns how many it kept. */

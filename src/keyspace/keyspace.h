@@ -189,6 +189,10 @@ bool keyspace_seems_in_rows(struct keyspace *k, uint32_t asked);
  * walks there without knowing of them (gaps.h) would pass them all again. */
 bool keyspace_walk_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name);
 bool keyspace_walk_of_keys_may_be_cold(struct keyspace *k, uint32_t db);
+/* The same of a write's walk in a collection of at most bytes_max. Said only while the key is as
+ * the last flush left it: the writes since then decide where this one goes. */
+bool keyspace_write_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name,
+                                uint64_t bytes_max);
 
 /* --- walks ------------------------------------------------------------------------------------ */
 

@@ -103,6 +103,8 @@ bool object_open(struct keyspace *k, uint32_t db, struct bytes name, struct obje
 bool object_probe_begin(struct keyspace *k, uint32_t db, struct bytes name,
                         const struct missing_rows *missing, struct object *o);
 void object_probe_end(struct object *o);
+/* Within a probe: as object_get(), but a row that memory lacks is not told. */
+bool object_peek(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
 
 /* An absent object becomes an empty one of type: no deadline, packed. */
 void object_create(struct object *o, enum type type, enum encoding encoding);
@@ -200,6 +202,9 @@ void object_cursor_close(struct object_cursor *cursor);
 void object_load(struct object *o, uint8_t space, struct bytes from, enum direction direction,
                  uint64_t count);
 
+/* Within a probe: looks up the fences that count member at this ordered score. false: one of them
+ * is lacking. */
+bool object_probe_fences(struct object *zset, struct bytes score, struct bytes member);
 /* How many elements of a zset's SPACE_SCORE come before subkey. */
 uint64_t object_rank(struct object *o, uint8_t space, struct bytes subkey);
 /* A cursor in front of the index-th element; but in SPACE_SCORE by a walk from the nearer end. */

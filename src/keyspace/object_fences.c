@@ -426,6 +426,28 @@ void fences_del_ranks(struct object *o, uint64_t rank, uint64_t count)
 
 /* --- questions -------------------------------------------------------------------------------- */
 
+bool object_probe_fences(struct object *zset, struct bytes score, struct bytes member)
+{
+    CHECK(zset->keyspace->probe != NULL);
+    CHECK(score.size == SCORE_SIZE);
+    if (!has_fences(zset))
+        return true;
+    uint8_t subkey[LOWER_MAX], id[NODE_ID_SIZE]; /* no bound is longer */
+    const size_t size = MIN(SCORE_SIZE + member.size, sizeof(subkey));
+    memcpy(subkey, score.data, SCORE_SIZE);
+    if (member.size > 0)
+        memcpy(subkey + SCORE_SIZE, member.data, size - SCORE_SIZE);
+    put_be64(id, root_of(zset));
+    for (uint32_t level = height_of(zset); level > 0; level--) {
+        struct bytes counts, node;
+        rows_get(zset, SPACE_FENCE_COUNT, bytes_of(id, sizeof(id)), &counts);
+        if (!rows_get(zset, SPACE_FENCE, bytes_of(id, sizeof(id)), &node))
+            return false;
+        put_be64(id, entry_at(node, find_entry(node, bytes_of(subkey, size))).child);
+    }
+    return true;
+}
+
 uint64_t object_rank(struct object *o, uint8_t space, struct bytes subkey)
 {
     CHECK(!space_is_hashed(space));

@@ -119,6 +119,12 @@ void object_probe_end(struct object *o)
     object_close(o);
 }
 
+bool object_peek(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value)
+{
+    CHECK(o->keyspace->probe != NULL);
+    return cache_peek(o->keyspace->cache, row_key(o, space, subkey), value);
+}
+
 static bool lacks_chunks(struct keyspace *k, const struct meta *string)
 {
     const uint64_t chunks = (string->count + CHUNK_SIZE - 1) / CHUNK_SIZE;
@@ -131,28 +137,51 @@ static bool lacks_chunks(struct keyspace *k, const struct meta *string)
     return false;
 }
 
-bool keyspace_walk_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name)
+/* As peek_in_rows(), but it reads the store. The key's command is not to do that again. */
+static bool read_in_rows(struct keyspace *k, struct bytes key, struct meta *meta)
 {
-    struct bytes key = keyspace_row_key(k, db, name), row;
-    struct meta meta;
-    if (!cache_get(k->cache, key, &row) || !meta_parse(key, row, &meta) || meta.version == 0)
-        return false;
-    if (meta.type == TYPE_STRING)
-        return lacks_chunks(k, &meta);
-    const bool is_stream = meta.type == TYPE_STREAM; /* its groups' gaps are in no read's way */
-    const uint8_t space = is_stream ? SPACE_ENTRY : space_of_type((enum type)meta.type);
+    struct bytes row;
+    if (cache_get(k->cache, key, &row))
+        return meta_parse(key, row, meta) && meta->version != 0;
+    cache_keep_absence(k->cache, key);
+    return false;
+}
+
+/* all_gaps: those of a stream's groups count too, which are in no read's way. */
+static bool items_may_be_cold(struct keyspace *k, const struct meta *meta, bool all_gaps)
+{
+    const bool is_stream = meta->type == TYPE_STREAM;
+    const uint8_t space = is_stream ? SPACE_ENTRY : space_of_type((enum type)meta->type);
     uint8_t bounds[2][ITEM_KEY_SUBKEY];
     const struct bytes lower = bytes_of(bounds[0], ITEM_KEY_SUBKEY);
     const struct bytes upper = bytes_of(bounds[1], ITEM_KEY_SUBKEY);
-    item_key(bounds[0], meta.version, space);
-    item_key(bounds[1], meta.version, (uint8_t)(space + 1));
+    item_key(bounds[0], meta->version, space);
+    item_key(bounds[1], meta->version, (uint8_t)(space + 1));
     if (!cache_walk_reads_store(k->cache, lower, upper))
         return false;
-    if (!is_stream) {
-        item_key(bounds[0], meta.version, 0);
-        item_key(bounds[1], meta.version, UINT8_MAX);
+    if (!is_stream || all_gaps) {
+        item_key(bounds[0], meta->version, 0);
+        item_key(bounds[1], meta->version, UINT8_MAX);
     }
     return !cache_has_gaps(k->cache, lower, upper);
+}
+
+bool keyspace_walk_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name)
+{
+    struct meta meta;
+    if (!read_in_rows(k, keyspace_row_key(k, db, name), &meta))
+        return false;
+    return meta.type == TYPE_STRING ? lacks_chunks(k, &meta) : items_may_be_cold(k, &meta, false);
+}
+
+bool keyspace_write_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name,
+                                uint64_t bytes_max)
+{
+    const struct bytes key = keyspace_row_key(k, db, name);
+    struct meta meta;
+    return read_in_rows(k, key, &meta) && meta.type != TYPE_STRING &&
+           meta.size_bytes <= bytes_max && !cache_is_dirty(k->cache, key) &&
+           items_may_be_cold(k, &meta, true);
 }
 
 void rows_ask(struct object *o, uint8_t space, struct bytes subkey)

@@ -110,6 +110,14 @@ struct keyspace *view_stored(struct kv *snapshot, const uint8_t hash_key[SIPHASH
     return k;
 }
 
+void view_stored_write(struct keyspace *k, uint64_t now_ms)
+{
+    keyspace_read_end(k);
+    keyspace_delete_spans(k, true);
+    keyspace_entry_begin(k, k->applied.index + 1, k->applied.term, now_ms);
+    keyspace_request_begin(k, 1);
+}
+
 void view_stored_close(struct keyspace *k)
 {
     struct cache *cache = k->cache;

@@ -25,6 +25,8 @@ void view_leave(struct view *v);
 /* By any thread: all that a snapshot of the state store has, the state of a flush, to be read at
  * the time of that. NULL: there was no flush yet. */
 struct keyspace *view_stored(struct kv *snapshot, const uint8_t hash_key[SIPHASH_KEY_SIZE]);
+/* From now on it takes changes, as an entry of that time makes them. They stay in its memory. */
+void view_stored_write(struct keyspace *k, uint64_t now_ms);
 void view_stored_close(struct keyspace *k);
 
 #endif

@@ -77,7 +77,7 @@ static bool ask_for_keys(struct machine *m, const struct request *r, uint32_t nu
     const struct element_names names = ahead_elements(command, r);
     const struct element element = element_of(command, names);
     const uint32_t before = asked->count;
-    asked->walking |= (uint32_t)(ahead_walks(command) || command->probe != NULL) << number;
+    asked->walking |= (uint32_t)(ahead_walks(command, r) || command->probe != NULL) << number;
     if (command->walks && keys.count == 0)
         return false;
     for (size_t i = 0; i < keys.count && asked->count < AHEAD_KEYS; i++) {
@@ -143,6 +143,7 @@ uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *
             seen++;
             break;
         }
+        r = request_without_client(&r);
         if (!ask_for_keys(m, &r, seen, &asked) && !cache_has_all(keyspace_cache(m->keyspace)))
             asked.missing |= (uint32_t)1 << seen;
         seen++;

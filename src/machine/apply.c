@@ -330,8 +330,8 @@ void apply_request(struct run *run)
     struct machine *m = run->machine;
     keyspace_request_begin(m->keyspace, run->ordinal);
 
-    struct prng chance; /* ordinals have 12 bits: no two requests of an entry share a seed */
-    prng_seed(&chance, run->head->seed ^ (uint64_t)run->ordinal << 52);
+    struct prng chance;
+    prng_seed(&chance, request_seed(run->head, run->ordinal));
     const bool wanted = reply_begin(run);
     struct exec x;
     exec_begin(m, &x, run->request);

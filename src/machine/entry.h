@@ -69,6 +69,16 @@ struct request {
 /* Sets the flag, and appends a copy of the argument that it announces. */
 void request_append(struct request *r, enum request_flags flag, struct bytes argument,
                     struct arena *arena);
+/* As its client sent it: without the id that one carries which may wait. */
+static inline struct request request_without_client(const struct request *r)
+{
+    struct request sent = *r;
+    if (r->kind == REQ_COMMAND && (r->flags & REQUEST_CLIENT) != 0 && r->arg_count > 1) {
+        sent.arg_count--;
+        sent.flags &= (uint8_t)~REQUEST_CLIENT;
+    }
+    return sent;
+}
 /* How many of a REQ_COMMAND's arguments are the command's own, given that it has no client's id. */
 static inline uint32_t request_own_count(const struct request *r)
 {

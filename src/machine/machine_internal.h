@@ -19,6 +19,7 @@ struct machine {
     uint32_t level;           /* feature level, of the newest CONFIG entry */
     struct prng local_chance; /* of plain reads */
     struct prng rehearsed_chance; /* of one that draws as its rehearsal did */
+    uint32_t rehearsed[1024]; /* before the log: checksums of such writes (walks.c) */
     struct arena arena;       /* dies with each request */
     struct waiters waiters;
     struct exec_host exec_host; /* options.host's, but changes reach the waiters first */
@@ -71,6 +72,12 @@ struct run {
     bool waits;            /* the request has no reply yet */
 };
 
+/* Of the chance of an entry's request. Ordinals have 12 bits: no two share one. */
+static inline uint64_t request_seed(const struct entry_head *head, uint32_t ordinal)
+{
+    return head->seed ^ (uint64_t)ordinal << 52;
+}
+
 /* It came from this life of this node, whose clients wait for it. */
 static inline bool entry_is_own(const struct machine *m, const struct entry_head *head)
 {
@@ -112,9 +119,14 @@ struct key_list;
 /* The command of r, and its keys, in the arena; NULL: it has none, as far as one can see. */
 const struct command *ahead_keys(struct machine *m, const struct request *r, struct key_list *keys);
 struct element_names ahead_elements(const struct command *command, const struct request *r);
-static inline bool ahead_walks(const struct command *command)
+static inline bool ahead_write_walks(const struct command *command, const struct request *r)
 {
-    return command->walks || (command->reads_like != NULL && !command->reads_much);
+    return command->write_walks > 0 && r->arg_count >= command->write_walks;
+}
+static inline bool ahead_walks(const struct command *command, const struct request *r)
+{
+    return command->walks || (command->reads_like != NULL && !command->reads_much) ||
+           ahead_write_walks(command, r);
 }
 /* machine_tell_missing() of a REQ_COMMAND; the arena stays as it is. Returns ahead_walks(). */
 bool missing_of_command(struct machine *m, const struct request *r,

@@ -60,7 +60,7 @@ bool missing_of_command(struct machine *m, const struct request *r,
         x.command = command;
         missing_by_probe(x, &keys, missing);
     }
-    return ahead_walks(command);
+    return ahead_walks(command, r);
 }
 
 static bool of_transaction(struct machine *m, const struct request *r,
@@ -107,8 +107,9 @@ static void of_victims(struct machine *m, struct bytes all, const struct missing
 static bool of_request(struct machine *m, const struct request *r,
                        const struct missing_rows *missing)
 {
+    const struct request sent = request_without_client(r);
     if (r->kind == REQ_COMMAND)
-        return missing_of_command(m, r, missing);
+        return missing_of_command(m, &sent, missing);
     if (r->kind == REQ_EXEC)
         return of_transaction(m, r, missing);
     if (r->kind == REQ_FOLLOW)

@@ -3,6 +3,7 @@
 
 #include "machine/machine_internal.h"
 
+#include "base/crc32c.h"
 #include "base/panic.h"
 #include "command/keyspec.h"
 #include "machine/script.h"
@@ -75,58 +76,107 @@ static struct request read_like(struct machine *m, const struct request *r, cons
     return read;
 }
 
+struct walk_finder {
+    const struct cold_walks *walks;
+    bool is_origin; /* reads run there alone */
+    uint64_t seed;
+};
+
+static bool hand_out(struct machine *m, const struct command *command, const struct request *r,
+                     const struct walk_finder *f)
+{
+    struct exec x;
+    exec_begin(m, &x, r);
+    x.command = command;
+    return f->walks->take(f->walks->context, rehearsal_new(&x, f->seed, 0));
+}
+
 /* As a read or before the log; not in an entry, behind which all would wait for both runs. */
 static bool of_script(struct machine *m, const struct command *command, const struct request *r,
-                      const struct cold_walks *walks)
+                      const struct walk_finder *f)
 {
-    if ((walks->number == 0 && !walks->of_large_writes) || !machine_reads_much(m, command, r))
+    if ((f->walks->number == 0 && !f->walks->is_before_log) || !machine_reads_much(m, command, r))
         return true;
-    struct rehearsal *rehearsal = script_rehearsal_new(m, command, r, walks_seed(m, walks->number));
-    return rehearsal == NULL || walks->take(walks->context, rehearsal);
+    struct rehearsal *rehearsal = script_rehearsal_new(m, command, r, f->seed);
+    return rehearsal == NULL || f->walks->take(f->walks->context, rehearsal);
 }
 
-/* Reads run on their origin alone. false: no more are wanted. */
-static bool of_command(struct machine *m, struct request r, bool is_origin,
-                       const struct cold_walks *walks)
+static bool is_cold_read(struct machine *m, const struct command *command, const struct request *r,
+                         const struct key_list *keys)
+{
+    return command->walks && command_reads(command, r->args, r->arg_count) &&
+           !missing_is_passed_over(command, r) && is_short(r) &&
+           (has_pattern(command, r) || may_be_cold(m, r, keys));
+}
+
+static bool is_cold_write(struct machine *m, const struct request *r, const struct key_list *keys)
+{
+    for (size_t i = 0; i < MIN(keys->count, KEYS_LOOKED_AT); i++)
+        if (keyspace_write_may_be_cold(m->keyspace, r->db, r->args[keys->keys[i].position],
+                                       REHEARSED_KEY_BYTES))
+            return is_short(r);
+    return false;
+}
+
+/* Before the log it notes that r is rehearsed; in the entry it tells whether it was not. */
+static bool is_first_rehearsal(struct machine *m, const struct request *r, bool is_before_log)
+{
+    uint32_t sum = r->db;
+    for (uint32_t i = 0; i < r->arg_count; i++)
+        sum = crc32c(sum, r->args[i]);
+    uint32_t *noted = &m->rehearsed[sum % ARRAY_COUNT(m->rehearsed)];
+    if (!is_before_log && *noted != sum)
+        return true;
+    *noted = is_before_log ? sum : 0;
+    return is_before_log;
+}
+
+static bool of_write(struct machine *m, const struct command *write, struct request r,
+                     const struct walk_finder *f)
+{
+    const bool is_before_log = f->walks->is_before_log, is_like_read = write->reads_like != NULL;
+    struct key_list keys;
+    if ((is_before_log ? write->draws : write->reads_much) ||
+        !(is_like_read || ahead_write_walks(write, &r)))
+        return true;
+    if (is_like_read)
+        r = read_like(m, &r, write->reads_like);
+    const struct command *command = ahead_keys(m, &r, &keys);
+    const bool is_cold = command != NULL && (is_like_read ? is_cold_read(m, command, &r, &keys)
+                                                          : is_cold_write(m, &r, &keys));
+    return !is_cold || !is_first_rehearsal(m, &r, is_before_log) || hand_out(m, command, &r, f);
+}
+
+/* false: no more are wanted. */
+static bool of_command(struct machine *m, const struct request *r, const struct walk_finder *f)
 {
     struct key_list keys;
-    const struct command *command = command_at_level(ahead_keys(m, &r, &keys), m->level);
-    if (command != NULL && (command->flags & CMD_TRY_READ))
-        return of_script(m, command, &r, walks);
-    if (command == NULL || machine_reads_much(m, command, &r) != walks->of_large_writes)
+    const struct command *command = command_at_level(ahead_keys(m, r, &keys), m->level);
+    if (command == NULL)
         return true;
-    if (command->reads_like != NULL && !command_reads(command, r.args, r.arg_count)) {
-        r = read_like(m, &r, command->reads_like);
-        command = ahead_keys(m, &r, &keys);
-    } else if (!is_origin) {
+    if (command->flags & CMD_TRY_READ)
+        return of_script(m, command, r, f);
+    if (!command_reads(command, r->args, r->arg_count))
+        return of_write(m, command, *r, f);
+    if (!f->is_origin || f->walks->is_before_log || !is_cold_read(m, command, r, &keys))
         return true;
-    }
-    if (command == NULL || !command->walks || !command_reads(command, r.args, r.arg_count) ||
-        missing_is_passed_over(command, &r) || !is_short(&r) ||
-        !(has_pattern(command, &r) || may_be_cold(m, &r, &keys)))
-        return true;
-    struct exec x;
-    exec_begin(m, &x, &r);
-    x.command = command;
-    return walks->take(walks->context, rehearsal_new(&x, walks_seed(m, walks->number), 0));
+    return hand_out(m, command, r, f);
 }
 
-static bool of_request(struct machine *m, const struct request *r, bool is_origin,
-                       const struct cold_walks *walks)
+static bool of_request(struct machine *m, const struct request *r, const struct walk_finder *f)
 {
+    struct request command = request_without_client(r);
     if (r->kind != REQ_EXEC)
-        return of_command(m, *r, is_origin, walks);
-    struct request command;
+        return of_command(m, &command, f);
     for (uint32_t i = 1; i < r->arg_count; i++)
-        if (exec_decode_command(r->args[i], &m->arena, &command) &&
-            !of_command(m, command, is_origin, walks))
+        if (exec_decode_command(r->args[i], &m->arena, &command) && !of_command(m, &command, f))
             return false;
     return true;
 }
 
 void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks)
 {
-    of_request(m, r, true, walks);
+    of_request(m, r, &(struct walk_finder){walks, true, walks_seed(m, walks->number)});
     arena_reset(&m->arena);
 }
 
@@ -141,7 +191,7 @@ void machine_tell_entry_walks(struct machine *m, struct bytes payload,
         return;
     const bool is_origin = entry_is_own(m, &head);
     for (uint32_t i = 0; i < head.count && request_decode(&reader, &m->arena, &r); i++)
-        if (!of_request(m, &r, is_origin, walks))
+        if (!of_request(m, &r, &(struct walk_finder){walks, is_origin, request_seed(&head, i + 1)}))
             break;
     arena_reset(&m->arena);
 }

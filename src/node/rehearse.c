@@ -1,4 +1,4 @@
-/* rehearse.c -- reads that walk are rehearsed by the readers while walks sleep on the disk
+/* rehearse.c -- commands that walk are rehearsed by the readers while walks sleep on the disk
  * (command/rehearsal.h), once the rows that they name are there (fetch.c).
  *
  * A rehearsal doubles the work. So while walks do not sleep, only one in PROBE_US is rehearsed, to
@@ -129,7 +129,7 @@ void rehearse_write(struct shard *s, const struct request *r, struct awaited awa
     struct walk_search search = {s, awaited};
     if (is_due(s))
         machine_tell_walks(s->machine, r,
-                           &(struct cold_walks){begin, &search, .of_large_writes = true});
+                           &(struct cold_walks){begin, &search, .is_before_log = true});
 }
 
 void rehearse_free_all(struct shard *s)

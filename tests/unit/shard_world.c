@@ -511,7 +511,7 @@ void sw_lead(struct sw_world *w)
 
 /* --- requests --------------------------------------------------------------------------------- */
 
-static struct request words(const char *text, uint8_t flags, struct bytes args[static 32])
+struct request sw_words(const char *text, uint8_t flags, struct bytes args[static 32])
 {
     uint32_t count = 0;
     while (*text != '\0') {
@@ -526,7 +526,7 @@ static struct request words(const char *text, uint8_t flags, struct bytes args[s
 void sw_write(struct sw_world *w, struct sw_request *r, const char *text)
 {
     struct bytes args[32];
-    const struct request request = words(text, 0, args);
+    const struct request request = sw_words(text, 0, args);
     const bool taken = shard_write(w->shard, &request, r == NULL ? NULL : &r->slot);
     assert_true(taken);
 }
@@ -534,7 +534,7 @@ void sw_write(struct sw_world *w, struct sw_request *r, const char *text)
 void sw_ride(struct sw_world *w, struct sw_request *r, const char *text)
 {
     struct bytes args[32];
-    const struct request request = words(text, REQUEST_READ, args);
+    const struct request request = sw_words(text, REQUEST_READ, args);
     const bool taken = shard_write(w->shard, &request, &r->slot);
     assert_true(taken);
 }
@@ -542,7 +542,7 @@ void sw_ride(struct sw_world *w, struct sw_request *r, const char *text)
 void sw_read(struct sw_world *w, struct sw_request *r, const char *text)
 {
     struct bytes args[32];
-    const struct request request = words(text, 0, args);
+    const struct request request = sw_words(text, 0, args);
     const bool taken = shard_read(w->shard, &request, &r->slot, false);
     assert_true(taken);
 }

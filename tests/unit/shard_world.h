@@ -104,6 +104,7 @@ void sw_fetch(struct sw_world *w, uint32_t n);           /* the n-th row is read
 void sw_settle(struct sw_world *w);
 void sw_lead(struct sw_world *w); /* this node is elected, and all has settled */
 
+struct request sw_words(const char *text, uint8_t flags, struct bytes args[static 32]);
 void sw_write(struct sw_world *w, struct sw_request *r, const char *text);
 void sw_ride(struct sw_world *w, struct sw_request *r, const char *text);
 void sw_read(struct sw_world *w, struct sw_request *r, const char *text);

@@ -14,7 +14,8 @@
 
 #define ELEMENTS 600 /* more than are packed, or kept together */
 
-/* A large object of each type; their keys are in memory, no other row is. */
+/* A large object of each type; their keys are in memory, no other row is. Those keys have changed
+ * since the flush, so that no write is rehearsed. */
 static void begin(struct sw_world *w)
 {
     static const char *const each[][2] = {
@@ -34,15 +35,21 @@ static void begin(struct sw_world *w)
     sw_lead(w);
     sw_raise_level(w, FEATURE_LEVEL_MAX);
     sw_settle(w);
-    for (size_t k = 0; k < ARRAY_COUNT(each); k++)
-        for (int i = 1; i <= ELEMENTS; i++) {
+    for (int i = 1; i <= ELEMENTS; i++) {
+        for (size_t k = 0; k < ARRAY_COUNT(each); k++) {
             snprintf(text, sizeof(text), "%s%d%s", each[k][0], i, each[k][1]);
             sw_write(w, NULL, text);
         }
+        snprintf(text, sizeof(text), "ZADD z %d m%d", i, i);
+        sw_write(w, NULL, text);
+    }
     for (size_t i = 0; i < ARRAY_COUNT(once); i++)
         sw_write(w, NULL, once[i]);
     forget_rows(w);
-    write_now(w, "EXISTS h l x a t to");
+    write_now(w, "EXISTS h t z to");
+    write_now(w, "EXPIRE l 9999");
+    write_now(w, "EXPIRE x 9999");
+    write_now(w, "EXPIRE a 9999");
 }
 
 static uint64_t store_reads(struct sw_world *w)
@@ -116,6 +123,10 @@ static const struct example probed[] = {
     {"xclaim x g c 0 5 300 JUSTID", "*2", 1 + 5, 2},
     {"xreadgroup GROUP g c NOACK STREAMS x >", "*1", 2, 2},
     {"xreadgroup GROUP g c STREAMS x >", "*1", 2, 2 + 100},
+    {"zadd z 5 m500", ":0", 1 + 2, 0},
+    {"zadd z NX 5 new 7 newer", ":2", 2 + 2, 0},
+    {"zincrby z 500 m1", "$3\r\n501", 1 + 2, 0},
+    {"zrem z m5 m500", ":2", 2 + 2, 0},
     {"httl h FIELDS 2 f1 f2", "*2\r\n:99", 4, 0},
     {"hset h f1 w f2 w", ":0", 4, 0},
     {"hmget h f1 f2", "*2", 2, 0},
@@ -143,7 +154,7 @@ static void readers_bring_what_each_probe_looks_up(void **state)
 static void a_probe_bears_any_type_and_arguments(void **state)
 {
     (void)state;
-    static const char *const words[] = {"h", "l", "x", "a", "t", "18446744073709551615"};
+    static const char *const words[] = {"h", "l", "x", "a", "t", "z", "18446744073709551615"};
     const size_t count = ARRAY_COUNT(words);
     const struct command *command;
     struct sw_world w;
@@ -179,11 +190,41 @@ static void a_large_write_waits_for_key_group_and_ids_before_the_log(void **stat
     begin(&w);
     forget_rows(&w);
     assert_true(shard_prepare(w.shard, &r, &by));
-    assert_int_equal(fetched_rows(&w), 1 + 1 + 2 * 100);
+    assert_int_equal(fetched_rows(&w), 1 + 1 + 2 * 100 + 1); /* and its rehearsal */
     assert_true(shard_write(w.shard, &r, &write.slot));
     assert_int_equal(fetched_rows(&w), 0);
     assert_string_equal(sw_reply(&write), ":100\r\n");
     sw_request_clear(&write);
+    sw_clear(&w);
+}
+
+static void the_fences_of_each_level_are_fetched_where_a_member_is_and_goes(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    char text[64];
+    sw_init(&w, 64 << 20, 64);
+    w.options.always_fetch = true;
+    sw_lead(&w);
+    for (int i = 0; i < 30000; i++) { /* more blocks than one node has */
+        snprintf(text, sizeof(text), "ZADD z %d m%d", i, i);
+        sw_write(&w, NULL, text);
+    }
+    forget_rows(&w);
+    run(&w, &(struct example){"zincrby z 29000 m1", "$5\r\n29001", 1 + 1 + 3 * 2, 0});
+    sw_clear(&w);
+}
+
+static void the_id_of_a_client_that_may_wait_is_no_argument(void **state)
+{
+    (void)state;
+    const struct bytes args[] = {BYTES("blpop"), BYTES("l"), BYTES("0"), BYTES("12345678")};
+    const struct request r = {.kind = REQ_COMMAND, .flags = REQUEST_CLIENT, .args = args,
+                              .arg_count = ARRAY_COUNT(args)};
+    struct sw_world w;
+    begin(&w);
+    assert_true(shard_write(w.shard, &r, NULL));
+    assert_int_equal(fetched_rows(&w), 1); /* the element, and no key "0" */
     sw_clear(&w);
 }
 
@@ -222,6 +263,8 @@ int main(void)
         cmocka_unit_test(readers_bring_what_each_probe_looks_up),
         cmocka_unit_test(a_probe_bears_any_type_and_arguments),
         cmocka_unit_test(a_large_write_waits_for_key_group_and_ids_before_the_log),
+        cmocka_unit_test(the_fences_of_each_level_are_fetched_where_a_member_is_and_goes),
+        cmocka_unit_test(the_id_of_a_client_that_may_wait_is_no_argument),
         cmocka_unit_test(what_a_walk_deletes_is_not_looked_up),
         cmocka_unit_test(elements_that_one_walk_brings_cost_a_script_the_same),
     };

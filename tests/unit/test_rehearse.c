@@ -7,7 +7,11 @@
 #include "cold_world.h"
 
 #include "command/command.h"
+#include "command/rehearsal.h"
+#include "keyspace/keyspace.h"
+#include "kv/state_store.h"
 #include "machine/entry.h"
+#include "node/shard_internal.h"
 
 #define ELEMENTS 600 /* more than are packed, or kept together */
 
@@ -149,6 +153,8 @@ static const char *const walks[] = {
     "pfadd hll v",
     "lset l 300 v",
     "ltrim l 0 99",
+    "spop s 5",
+    "copy h none",
 };
 
 static void begin_with_hll(struct sw_world *w)
@@ -186,6 +192,162 @@ static void each_command_that_walks_is_rehearsed(void **state)
             fail_msg("%s is not rehearsed once", walks[i]);
         sw_clear(&w);
     }
+}
+
+/* One of each write that is rehearsed itself. */
+static const char *const writes[] = {
+    "lpop l 5",
+    "rpop l 5",
+    "lmpop 2 none l LEFT COUNT 5",
+    "blmpop 0 1 l RIGHT COUNT 5",
+    "lmovem l none LEFT RIGHT COUNT 5 BULK",
+    "blmovem l few RIGHT LEFT 0 COUNT 5 OBO",
+    "lrem l 0 v9",
+    "linsert l BEFORE v200 new",
+    "zpopmin z 600",
+    "zpopmax z",
+    "bzpopmin none z 0",
+    "bzpopmax z 0",
+    "zmpop 1 z MIN COUNT 3",
+    "bzmpop 0 1 z MAX",
+    "zremrangebyscore z 300 310",
+    "zremrangebyrank z 300 310",
+    "zremrangebylex z - [m2",
+    "xadd x MAXLEN 500 * f v",
+    "xtrim x MINID 100",
+    "xdel x 5",
+    "xdelex x IDS 1 5",
+    "xack x g 5",
+    "xackdel x g IDS 1 5",
+    "xnack x g FAIL IDS 1 5",
+    "xclaim x g other 0 5",
+    "xautoclaim x g other 0 0",
+    "xreadgroup GROUP g c COUNT 5 STREAMS x >",
+    "ardelrange a 5 50",
+};
+
+static void begin_with_group(struct sw_world *w)
+{
+    begin(w);
+    write_now(w, "XGROUP CREATE x g 0");
+    write_now(w, "XREADGROUP GROUP g c COUNT 100 STREAMS x >");
+    forget_rows(w);
+}
+
+static size_t dirty_rows(struct sw_world *w)
+{
+    struct cache_stats stats;
+    cache_stats(keyspace_cache(shard_keyspace(w->shard)), &stats);
+    return stats.dirty_rows;
+}
+
+static uint64_t rehearsals(const struct sw_world *w)
+{
+    return w->shard->rehearsals.begun;
+}
+
+static void each_write_that_walks_is_rehearsed_and_changes_nothing_by_that(void **state)
+{
+    (void)state;
+    size_t count = 0;
+    for (uint32_t i = 0; command_by_number(i) != NULL; i++)
+        count += command_by_number(i)->write_walks > 0;
+    assert_int_equal(count, ARRAY_COUNT(writes));
+    for (size_t i = 0; i < ARRAY_COUNT(writes); i++) {
+        struct sw_world w;
+        struct sw_request r = {.slot.owner = "x"};
+        begin_with_group(&w);
+        const size_t before = dirty_rows(&w);
+        sw_write(&w, &r, writes[i]);
+        for (turns(&w); rehearsals(&w) == 0 && w.fetch_count > 0;)
+            fetch_all(&w);
+        if (rehearsals(&w) != 1 || w.fetch_count != 1)
+            fail_msg("%s is not rehearsed once", writes[i]);
+        sw_fetch(&w, 0);
+        assert_int_equal(dirty_rows(&w), before);
+        assert_string_equal(sw_reply(&r), "");
+        assert_int_equal(fetched_rows(&w), 0);
+        if (sw_reply(&r)[0] == '\0' || sw_reply(&r)[0] == '-')
+            fail_msg("%s: \"%s\"", writes[i], sw_reply(&r));
+        sw_request_clear(&r);
+        sw_clear(&w);
+    }
+}
+
+/* Between the choice and the run the key may become any other, in the store too. */
+static void a_rehearsed_write_bears_a_key_of_any_type_or_a_due_one(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"h", "l", "s", "z", "x", "a", "t", "packed", "none"};
+    struct sw_world w;
+    begin_with_group(&w);
+    write_now(&w, "PEXPIRE s 500");
+    write_now(&w, "HPEXPIRE h 500 FIELDS 1 f1");
+    forget_rows(&w);
+    struct keyspace *k = shard_keyspace(w.shard);
+    const uint64_t digest = keyspace_digest(k);
+    for (size_t i = 0; i < ARRAY_COUNT(writes) * ARRAY_COUNT(names); i++) {
+        struct bytes args[32];
+        const struct request r = sw_words(writes[i / ARRAY_COUNT(names)], 0, args);
+        for (uint32_t n = 1; n < r.arg_count; n++)
+            if (args[n].size == 1 && strchr("lzxa", bytes_data(args[n])[0]) != NULL)
+                args[n] = bytes_from_string(names[i % ARRAY_COUNT(names)]);
+        keyspace_read_begin(k, keyspace_now(k) + 1000);
+        const struct exec x = {.keyspace = k,
+                               .settings = machine_settings(shard_machine(w.shard)),
+                               .command = command_by_name(args[0]),
+                               .args = args,
+                               .arg_count = r.arg_count,
+                               .level = FEATURE_LEVEL_MAX};
+        struct rehearsal *rehearsal = rehearsal_new(&x, i, 0);
+        keyspace_read_end(k);
+        rehearsal_run(rehearsal, state_store_kv(w.options.store), NULL, NULL);
+        rehearsal_hand_over(rehearsal, k);
+        rehearsal_free(rehearsal);
+    }
+    assert_int_equal(keyspace_digest(k), digest);
+    jobs_of(&w, "zcount z -inf +inf", ":600\r\n");
+    jobs_of(&w, "lindex l 0", "$2\r\nv1\r\n");
+    jobs_of(&w, "xack x g 5", ":1\r\n");
+    sw_clear(&w);
+}
+
+static void a_write_is_not_rehearsed_on_a_key_that_has_changed_or_is_large(void **state)
+{
+    (void)state;
+    static char element[1 << 19];
+    const struct bytes args[] = {BYTES("RPUSH"), BYTES("l"), bytes_of(element, sizeof(element))};
+    struct sw_world w;
+    begin(&w);
+    assert_int_equal(jobs_of(&w, "zpopmin z", "*2\r\n$2\r\nm1\r\n$1\r\n1\r\n"), 1);
+    assert_int_equal(jobs_of(&w, "zpopmin z", "*2\r\n$2\r\nm2\r\n$1\r\n2\r\n"), 0);
+    for (size_t size = 0; size < REHEARSED_KEY_BYTES; size += sizeof(element))
+        assert_true(shard_write(
+            w.shard, &(struct request){.kind = REQ_COMMAND, .args = args, .arg_count = 3}, NULL));
+    sw_settle(&w); /* so much is flushed by itself */
+    write_now(&w, "SET other 1");
+    forget_rows(&w);
+    jobs_of(&w, "lrem l 1 v1", ":1\r\n");
+    assert_int_equal(rehearsals(&w), 0);
+    sw_clear(&w);
+}
+
+static void a_key_that_is_not_there_is_looked_up_once(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct cache_stats before, after;
+    begin(&w);
+    measure_reads(&w, 0);
+    cache_stats(keyspace_cache(shard_keyspace(w.shard)), &before);
+    for (int i = 0; i < 20; i++) {
+        char text[32];
+        snprintf(text, sizeof(text), "get none%d", i);
+        jobs_of(&w, text, "$-1\r\n");
+    }
+    cache_stats(keyspace_cache(shard_keyspace(w.shard)), &after);
+    assert_int_equal(after.misses - before.misses, 20);
+    sw_clear(&w);
 }
 
 /* The store of a rehearsal may be older than the key in memory, or newer. */
@@ -348,6 +510,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_walk_waits_alone_and_answers_by_the_state_of_now),
         cmocka_unit_test(each_command_that_walks_is_rehearsed),
+        cmocka_unit_test(each_write_that_walks_is_rehearsed_and_changes_nothing_by_that),
+        cmocka_unit_test(a_rehearsed_write_bears_a_key_of_any_type_or_a_due_one),
+        cmocka_unit_test(a_write_is_not_rehearsed_on_a_key_that_has_changed_or_is_large),
+        cmocka_unit_test(a_key_that_is_not_there_is_looked_up_once),
         cmocka_unit_test(a_rehearsal_may_find_another_key_or_none),
         cmocka_unit_test(what_memory_has_is_not_rehearsed),
         cmocka_unit_test(a_sorted_set_that_is_a_queue_is_not_rehearsed),
