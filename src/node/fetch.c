@@ -5,7 +5,7 @@
  *
  * Entries have threads of their own: apply stands in no line behind reads. The rows of a write of
  * this node's clients are fetched early, while it is replicated; its entry takes over what is
- * still under way. Large writes wait for theirs before they go there (prepare.c).
+ * still under way. Writes that would hold others up wait for theirs before (prepare.c).
  *
  * A row that did not come, or has gone again, is read by the command itself, as ever: nothing is
  * decided here but how long the loop waits.
@@ -149,6 +149,8 @@ static bool is_for_entry(struct awaited awaited)
 
 void fetch_submit(struct shard *s, struct awaited awaited, struct job *job)
 {
+    if (awaited.reads == NULL)
+        s->fetches.early_writes = EARLY_WRITES;
     const enum worker worker = is_for_entry(awaited) ? WORKER_ENTRY : WORKER_READ;
     s->o.workers.submit(s->o.workers.context, worker, job);
 }
@@ -264,8 +266,6 @@ static void fetch_row(void *context, struct bytes key)
         search->found += read_here(s, key);
         return;
     }
-    if (awaited.reads == NULL)
-        s->fetches.early_writes = EARLY_WRITES;
     if (awaited.rows == NULL) {
         struct fetch **place = early_place(&s->fetches, key);
         if (*place == NULL) /* else it is left to its entry */
@@ -303,11 +303,15 @@ static void fetch_early(struct shard *s, const struct request *r)
                          &(struct missing_rows){fetch_row, &(struct search){.shard = s}});
 }
 
+bool fetch_expects_cold_writes(const struct shard *s)
+{
+    return s->fetches.early_writes > 0 && (uses_threads(s, false) || s->rehearsals.sleeps.is_slow);
+}
+
 void fetch_for_write(struct shard *s, const struct request *r)
 {
-    struct fetches *all = &s->fetches;
-    const bool is_likely = all->early_writes > 0 && uses_threads(s, false);
-    all->early_writes -= is_likely;
+    const bool is_likely = fetch_expects_cold_writes(s);
+    s->fetches.early_writes -= is_likely;
     if (is_likely && r->arg_count < FETCH_MANY_ARGS && fetch_may_begin(s))
         fetch_early(s, r);
 }

@@ -1,8 +1,11 @@
-/* prepare.c -- a write that needs much of the disk waits for it before it goes into the log: there
- * every request behind it would wait, too, on all nodes.
+/* prepare.c -- a write that needs the disk waits for it before it goes into the log: there every
+ * request behind it would wait, too.
  *
  *   shard_prepare -> rows of keys -> rows of elements -> rehearsals -> host->prepared
  *                          `-> MAIL_PREPARE: the other nodes do the same, for nobody
+ *
+ * A small write does so while writes lack rows and there are other clients. The other nodes are not
+ * told of it: they fetch the rows of a whole entry side by side.
  *
  * A pipeline is many small writes. It goes on in steps, each when the readers have caught up, so
  * that no entry has many rows of one connection to wait for.
@@ -21,6 +24,7 @@
 #define PREPARATIONS_MAX 256
 #define PREPARED_BYTES_MAX ((size_t)64 << 20)
 #define ROWS_AT_ONCE 64     /* of all together: reads of others stand in line behind them */
+#define LEADING_ROWS 4      /* so few may lead to others: a key, a group, fences */
 #define PIPELINE_STEP 32    /* writes: their rows take about a millisecond */
 #define STEP_OVERLAP 16     /* rows that keep the readers at work until the next step */
 #define TOLD_ROWS_MIN 16    /* fewer do not hold another node for long */
@@ -42,7 +46,7 @@ struct preparation {
     uint32_t jobs;       /* under way */
     uint64_t entry_rows; /* a step ends when fetches.entry_rows_done is there */
     uint64_t until_us;
-    bool is_told; /* to the other nodes, or by one */
+    bool is_told; /* to the other nodes, or by one; or it is not worth it */
 };
 
 static struct preparation *first(const struct shard *s)
@@ -132,8 +136,8 @@ static void advance(struct shard *s, struct preparation *p, const struct request
         machine_tell_missing(s->machine, r, &(struct missing_rows){note_row, &search});
         if (!search.has_found) /* elements were told with keys that are there */
             p->next = STAGE_WALKS;
-        else if (p->row_count == 1 && ++p->repeats < FETCH_PASSES)
-            p->next = stage; /* a key or a group, which leads to the others */
+        else if (p->row_count > 0 && p->row_count <= LEADING_ROWS && ++p->repeats < FETCH_PASSES)
+            p->next = stage;
     }
 }
 
@@ -160,11 +164,19 @@ static bool is_large(struct shard *s, const struct request *r, const struct comm
            (r->kind == REQ_EXEC && request_size(r) >= LARGE_EXEC_BYTES);
 }
 
-static bool prepare_large(struct shard *s, const struct request *r, uint64_t client)
+/* Else it is quicker to fetch its rows while it is replicated. */
+static bool has_company(const struct shard *s, uint64_t client)
+{
+    const uint64_t last = s->preparations.last_client;
+    return last != 0 && (last != client || s->reads != s->reads_then[0]);
+}
+
+static bool prepare_write(struct shard *s, const struct request *r, uint64_t client, bool tells)
 {
     if (!has_room(s, request_size(r)))
         return false;
     struct preparation *p = begin(s, client);
+    p->is_told = !tells;
     advance(s, p, r);
     if (!is_busy(p)) {
         end(s, p);
@@ -192,9 +204,15 @@ static bool prepare_step(struct shard *s, const struct request *r, uint64_t clie
 bool shard_prepare(struct shard *s, const struct request *r, const struct write_source *by)
 {
     CHECK(by->client != 0);
-    if (fetch_may_begin(s) && is_large(s, r, by->command) && prepare_large(s, r, by->client))
+    if (!fetch_may_begin(s))
+        return false;
+    const bool large = is_large(s, r, by->command);
+    const bool is_in_the_way =
+        by->pipelined == 0 && fetch_expects_cold_writes(s) && has_company(s, by->client);
+    s->preparations.last_client = by->client;
+    if ((large || is_in_the_way) && prepare_write(s, r, by->client, large))
         return true;
-    return by->pipelined > 0 && by->pipelined % PIPELINE_STEP == 0 && fetch_may_begin(s) &&
+    return by->pipelined > 0 && by->pipelined % PIPELINE_STEP == 0 &&
            prepare_step(s, r, by->client);
 }
 

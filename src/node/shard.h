@@ -110,7 +110,7 @@ void shard_close(struct shard *s);
  * forgotten. A request that cannot be executed is answered -CLUSTERDOWN or -UNCERTAIN.
  * A read that rides (REQUEST_READ, §3.10) is given to shard_write. slot NULL: nobody waits. */
 bool shard_write(struct shard *s, const struct request *request, struct reply_slot *slot);
-/* Asked once before a client's shard_write(). true: the write needs much of the disk, and is to
+/* Asked once before a client's shard_write(). true: the write needs the disk, and is to
  * come after host->prepared; so are all later requests of its connection. */
 struct write_source {
     uint64_t client;               /* not 0 */

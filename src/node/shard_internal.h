@@ -45,7 +45,8 @@ struct fetches {
 struct preparations {
     struct queue all;
     uint32_t count;
-    size_t bytes; /* of their requests */
+    size_t bytes;         /* of their requests */
+    uint64_t last_client; /* that has written; 0: none */
 };
 
 struct rehearsals {
@@ -274,6 +275,7 @@ void fetch_for_read(struct shard *s, const struct request *r, struct batch *read
 void fetch_for_entry(struct shard *s, struct committed *entry);
 /* The same while a client's write is on its way to the log, if writes have lacked rows of late. */
 void fetch_for_write(struct shard *s, const struct request *r);
+bool fetch_expects_cold_writes(const struct shard *s); /* they have, and the disk is slow */
 /* The same for keys that are due. Returns a limit, at most this one, that keeps the wait short. */
 uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit);
 /* For a write that fetch_for_write() would not look at: whether writes begin to lack rows. */

@@ -3,6 +3,7 @@ import contextlib
 import functools
 import os
 import random
+import select
 from typing import Callable, Iterator
 
 import samples
@@ -68,8 +69,8 @@ def fill(client: Client) -> None:
 
 
 @contextlib.contextmanager
-def slow_node(fill_with: Callable[[Client], None]) -> Iterator[Node]:
-    """It has no row in memory, and each read of its state takes a millisecond."""
+def slow_node(fill_with: Callable[[Client], None], read_ms: int = 1) -> Iterator[Node]:
+    """It has no row in memory, and each read of its state takes read_ms."""
     need_read_counts()
     with Cluster(1, namespaces=False, options=["--cache-size", "4mb"]) as cluster:
         cluster.form()
@@ -79,7 +80,7 @@ def slow_node(fill_with: Callable[[Client], None]) -> Iterator[Node]:
         disk = BadDisk(node)
         node.start()
         cluster.wait_writable()
-        disk.set(DELAY, READ, "state/", 1)
+        disk.set(DELAY, READ, "state/", read_ms)
         yield node
         disk.heal()
         cluster.check_logs()
@@ -206,6 +207,61 @@ def walks_in_large_objects_are_rehearsed_by_the_readers() -> None:
             is_fetched(node, name, functools.partial(walk, name))
 
 
+def walks_of_writes_are_rehearsed_by_the_readers() -> None:
+    """Two clients write by turns, each time to another cold key."""
+    keys, count = 24, 600
+    writes: dict[str, tuple[str, Callable[[str], list[object]], object]] = {
+        "ZADD": ("z", lambda key: ["ZADD", key, 5, value(500, 80)], 0),
+        "ZPOPMAX": ("z", lambda key: ["ZPOPMAX", key], [value(count - 1, 80), b"%d" % (count - 1)]),
+        "LREM": ("l", lambda key: ["LREM", key, 1, value(200, 80)], 1),
+        "XADD": ("x", lambda key: ["XADD", key, "MAXLEN", count - 50, count + 1, "f", "v"], b"%d-0" % (count + 1)),
+        "XREADGROUP": ("x", lambda key: ["XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "COUNT", 1, "STREAMS", key, ">"], None),
+        "SPOP": ("s", lambda key: ["SPOP", key], None),
+    }
+
+    def fill_keys(client: Client) -> None:
+        values = [value(i, 80) for i in range(count)]
+        for name, (kind, _, _) in writes.items():
+            for key in ("%s:%d" % (name, i) for i in range(keys)):
+                requests: dict[str, list[list[object]]] = {
+                    "z": [["ZADD", key, *(word for pair in enumerate(values) for word in pair)]],
+                    "l": [["RPUSH", key, *values]],
+                    "s": [["SADD", key, *values, *range(2 * count)]],
+                    "x": [*(["XADD", key, i + 1, "f", each] for i, each in enumerate(values)), ["XGROUP", "CREATE", key, "g", 300]],
+                }
+                pipeline(client, requests[kind])
+        fill(client)
+
+    def by_turns(name: str) -> None:
+        _, make, wanted = writes[name]
+        for i in range(keys):
+            reply = writers[i % 2].call(*make("%s:%d" % (name, i)))
+            assert reply == wanted if wanted is not None else reply, (name, reply)
+
+    with slow_node(fill_keys) as node:
+        writers = [Client(node.address), Client(node.address)]
+        for i in range(ASKED):  # the node learns that its disk is slow
+            writers[i % 2].call("PERSIST", "key:%d" % i)
+        for name in writes:
+            is_fetched(node, name, functools.partial(by_turns, name))
+
+
+def others_go_on_beside_a_small_write_that_waits_for_the_disk() -> None:
+    with slow_node(fill, read_ms=200) as node:
+        writer, other = Client(node.address), Client(node.address)
+        writer.call("MGET", *("key:%d" % i for i in range(64)))  # the node learns that its disk is slow,
+        writer.call("PERSIST", "key:100")  # and that writes need it
+        other.call("INCR", "hot")
+        writer.send("GETSET", "key:%d" % (ROWS - 1), "new")
+        writer.send("GET", "key:%d" % (ROWS - 1))
+        rounds = 0
+        while not select.select([writer.socket], [], [], 0)[0]:
+            assert other.call("INCR", "hot") == int(other.call("GET", "hot"))
+            rounds += 1
+        assert [writer.receive(), writer.receive()] == [value(ROWS - 1), b"new"]
+        assert rounds >= 5, "the other client was served %d times before it" % rounds
+
+
 def members_that_are_popped_are_not_looked_up() -> None:
     """Their rows lie by hash, a block each; those of their scores lie together."""
     with slow_node(fill_large) as node:
@@ -265,4 +321,5 @@ def all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on() -> None:
 
 TESTS = [the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_are_rehearsed_by_the_readers,
          keys_that_scripts_and_sort_find_are_left_to_the_readers, a_rehearsed_script_may_call_any_command,
+         walks_of_writes_are_rehearsed_by_the_readers, others_go_on_beside_a_small_write_that_waits_for_the_disk,
          members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on]

@@ -13,6 +13,8 @@ static void prepare_in_vain(struct sim_node *n, const struct request *like)
 {
     static const char names[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
     struct bytes args[2 + sizeof(names) - 1] = {BYTES("DEL")};
+    if (n->sim->replies % 16 == 8) /* a small one, which comes without waiting for that */
+        shard_prepare(n->shard, like, &(struct write_source){.client = 2});
     if (n->sim->replies % 16 != 0 || like->arg_count < 2)
         return;
     args[1] = like->args[1];
@@ -25,7 +27,7 @@ static void prepare_in_vain(struct sim_node *n, const struct request *like)
 static void prepared(void *context, uint64_t client)
 {
     (void)context;
-    CHECK(client == 1);
+    CHECK(client == 1 || client == 2);
 }
 
 static bool write_request(struct sim_node *n, const struct request *r, struct reply_slot *slot)

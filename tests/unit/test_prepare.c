@@ -203,6 +203,63 @@ static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **
     }
 }
 
+static bool waits_for(struct sw_world *w, const char *text, struct write_source by)
+{
+    const struct request r = naming(text, 0);
+    by.command = command_by_name(r.args[0]);
+    return shard_prepare(w->shard, &r, &by);
+}
+
+static void a_small_write_waits_alone_where_others_would_wait_for_it(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request read = {.slot.owner = "y"};
+    const struct write_source one = {.client = CLIENT}, other = {.client = CLIENT + 1};
+    begin(&w, FEATURE_LEVEL_MAX);
+    connect_peer(&w);
+    assert_false(waits_for(&w, "set n0 w", one));
+    assert_false(waits_for(&w, "set n0 w", one)); /* nobody else is there */
+    assert_false(waits_for(&w, "incr hot", other));
+    assert_false(waits_for(&w, "set n0 w", (struct write_source){CLIENT, .pipelined = 1}));
+    assert_true(waits_for(&w, "zadd z 5 n500", other));
+    turns(&w);
+    sw_read(&w, &read, "GET hot");
+    turns(&w);
+    assert_string_equal(sw_reply(&read), "$1\r\n1\r\n");
+    assert_int_equal(w.prepared_count, 0);
+    assert_int_equal(fetched_rows(&w), 1 + 1 + 2); /* key, member, fences */
+    assert_int_equal(w.prepared_client, other.client);
+    assert_int_equal(w.told.size, 0);
+    const struct request zadd = naming("zadd z 5 n500", 0);
+    assert_written_at_once(&w, &zadd, ":0\r\n");
+    assert_true(waits_for(&w, "set n1 w", other)); /* a reader is there */
+    sw_request_clear(&read);
+    sw_clear(&w);
+}
+
+static void a_small_write_is_rehearsed_once_and_a_draw_with_its_entry(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request pop = {.slot.owner = "x"};
+    begin(&w, FEATURE_LEVEL_MAX);
+    connect_peer(&w);
+    write_now(&w, "EXISTS s z");
+    assert_false(waits_for(&w, "incr hot", (struct write_source){.client = 1}));
+    assert_true(waits_for(&w, "zremrangebyrank z 300 309", (struct write_source){.client = 2}));
+    assert_int_equal(fetched_rows(&w), 1);
+    assert_int_equal(w.told.size, 0);
+    const struct request remove = naming("zremrangebyrank z 300 309", 0);
+    assert_written_at_once(&w, &remove, ":10\r\n");
+    assert_false(waits_for(&w, "spop s", (struct write_source){.client = 3}));
+    sw_write(&w, &pop, "spop s");
+    assert_int_equal(fetched_rows(&w), 1);
+    assert_int_equal(sw_reply(&pop)[0], '$');
+    sw_request_clear(&pop);
+    sw_clear(&w);
+}
+
 /* How many writes of a pipeline are taken, from the first-th on, until one has to wait. */
 static uint32_t send_pipeline(struct sw_world *w, uint32_t first)
 {
@@ -351,6 +408,8 @@ int main(void)
         cmocka_unit_test(no_write_waits_that_is_small_or_has_its_rows_at_hand),
         cmocka_unit_test(of_many_rows_the_loop_reads_only_the_first_even_if_none_sleeps),
         cmocka_unit_test(each_write_that_reads_much_is_rehearsed_before_the_log_alone),
+        cmocka_unit_test(a_small_write_waits_alone_where_others_would_wait_for_it),
+        cmocka_unit_test(a_small_write_is_rehearsed_once_and_a_draw_with_its_entry),
         cmocka_unit_test(a_pipeline_goes_on_as_its_rows_come),
         cmocka_unit_test(a_write_does_not_wait_for_a_disk_that_hangs),
         cmocka_unit_test(other_nodes_are_told_once_where_it_pays_and_all_understand),
