@@ -28,6 +28,12 @@ bool machine_reads_much(struct machine *m, const struct command *command, const 
     return command->reads_much && !command_reads(command, r->args, r->arg_count);
 }
 
+bool machine_reads_keys_alone(const struct command *command, const struct request *r)
+{
+    return r->kind == REQ_COMMAND && command != NULL && command->probe == NULL &&
+           !ahead_walks(command, r) && ahead_elements(command, r).count == 0;
+}
+
 static bool has_pattern(const struct command *command, const struct request *r)
 {
     for (uint32_t i = 2; command->has_patterns && i < r->arg_count; i++)

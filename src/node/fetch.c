@@ -37,6 +37,8 @@
 #define SLOW_US 20 /* reads sleep for so long on average: threads, */
 #define FAST_US 5  /* and so briefly: none */
 #define TIME_MAX_US 400 /* more says no more, but that others had the processor */
+#define LONG_US 1000    /* more than a round of replication mostly takes */
+#define LONG_READS 6    /* in a row: that is the disk, not the processor */
 #define SMOOTHING 16
 #define SAMPLE 8 /* one of so many is measured: that takes two calls to the system */
 
@@ -80,6 +82,8 @@ void sleeps_note(struct sleeps *all, uint64_t slept_us)
         all->is_slow = true;
     else if (all->read_ns < FAST_US * 1000)
         all->is_slow = false;
+    if (slept_us > 0)
+        all->long_reads = slept_us < LONG_US ? 0 : (uint8_t)MIN(all->long_reads + 1, LONG_READS);
 }
 
 /* slept_us NULL: it is not measured. */
@@ -306,6 +310,11 @@ static void fetch_early(struct shard *s, const struct request *r)
 bool fetch_expects_cold_writes(const struct shard *s)
 {
     return s->fetches.early_writes > 0 && (uses_threads(s, false) || s->rehearsals.sleeps.is_slow);
+}
+
+bool fetch_outlasts_replication(const struct shard *s)
+{
+    return s->fetches.sleeps.long_reads == LONG_READS;
 }
 
 void fetch_for_write(struct shard *s, const struct request *r)

@@ -4,8 +4,9 @@
  *   shard_prepare -> rows of keys -> rows of elements -> rehearsals -> host->prepared
  *                          `-> MAIL_PREPARE: the other nodes do the same, for nobody
  *
- * A small write does so while writes lack rows and there are other clients. The other nodes are not
- * told of it: they fetch the rows of a whole entry side by side.
+ * A small write does so while writes lack rows and there are other clients, if it needs one read
+ * after another or the disk is very slow. The other nodes are not told of it: they fetch the rows
+ * of a whole entry side by side.
  *
  * A pipeline is many small writes. It goes on in steps, each when the readers have caught up, so
  * that no entry has many rows of one connection to wait for.
@@ -164,11 +165,18 @@ static bool is_large(struct shard *s, const struct request *r, const struct comm
            (r->kind == REQ_EXEC && request_size(r) >= LARGE_EXEC_BYTES);
 }
 
-/* Else it is quicker to fetch its rows while it is replicated. */
 static bool has_company(const struct shard *s, uint64_t client)
 {
     const uint64_t last = s->preparations.last_client;
     return last != 0 && (last != client || s->reads != s->reads_then[0]);
+}
+
+/* Else it is quicker to fetch its rows while it is replicated. */
+static bool is_in_the_way(const struct shard *s, const struct request *r,
+                          const struct write_source *by)
+{
+    return by->pipelined == 0 && fetch_expects_cold_writes(s) && has_company(s, by->client) &&
+           (fetch_outlasts_replication(s) || !machine_reads_keys_alone(by->command, r));
 }
 
 static bool prepare_write(struct shard *s, const struct request *r, uint64_t client, bool tells)
@@ -207,10 +215,9 @@ bool shard_prepare(struct shard *s, const struct request *r, const struct write_
     if (!fetch_may_begin(s))
         return false;
     const bool large = is_large(s, r, by->command);
-    const bool is_in_the_way =
-        by->pipelined == 0 && fetch_expects_cold_writes(s) && has_company(s, by->client);
+    const bool may_wait = large || is_in_the_way(s, r, by);
     s->preparations.last_client = by->client;
-    if ((large || is_in_the_way) && prepare_write(s, r, by->client, large))
+    if (may_wait && prepare_write(s, r, by->client, large))
         return true;
     return by->pipelined > 0 && by->pipelined % PIPELINE_STEP == 0 &&
            prepare_step(s, r, by->client);

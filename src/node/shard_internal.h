@@ -28,6 +28,7 @@ struct committed {
 struct sleeps {
     uint64_t read_ns; /* smoothed */
     bool is_slow;     /* as a disk is */
+    uint8_t long_reads; /* in a row, of those that slept */
 };
 
 /* Rows of the store on their way to the cache (fetch.c). */
@@ -276,6 +277,7 @@ void fetch_for_entry(struct shard *s, struct committed *entry);
 /* The same while a client's write is on its way to the log, if writes have lacked rows of late. */
 void fetch_for_write(struct shard *s, const struct request *r);
 bool fetch_expects_cold_writes(const struct shard *s); /* they have, and the disk is slow */
+bool fetch_outlasts_replication(const struct shard *s); /* even that of one row */
 /* The same for keys that are due. Returns a limit, at most this one, that keeps the wait short. */
 uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit);
 /* For a write that fetch_for_write() would not look at: whether writes begin to lack rows. */

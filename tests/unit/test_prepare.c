@@ -10,6 +10,7 @@
 #include "command/command.h"
 #include "machine/entry.h"
 #include "node/block.h"
+#include "node/shard_internal.h"
 
 #define CLIENT 7
 #define MEMBERS 600 /* more than are packed, or kept together */
@@ -218,10 +219,10 @@ static void a_small_write_waits_alone_where_others_would_wait_for_it(void **stat
     const struct write_source one = {.client = CLIENT}, other = {.client = CLIENT + 1};
     begin(&w, FEATURE_LEVEL_MAX);
     connect_peer(&w);
-    assert_false(waits_for(&w, "set n0 w", one));
-    assert_false(waits_for(&w, "set n0 w", one)); /* nobody else is there */
-    assert_false(waits_for(&w, "incr hot", other));
-    assert_false(waits_for(&w, "set n0 w", (struct write_source){CLIENT, .pipelined = 1}));
+    assert_false(waits_for(&w, "sadd s n0", one));
+    assert_false(waits_for(&w, "sadd s n0", one));  /* nobody else is there */
+    assert_false(waits_for(&w, "set n0 w", other)); /* one row comes in time */
+    assert_false(waits_for(&w, "sadd s n0", (struct write_source){CLIENT, .pipelined = 1}));
     assert_true(waits_for(&w, "zadd z 5 n500", other));
     turns(&w);
     sw_read(&w, &read, "GET hot");
@@ -233,6 +234,12 @@ static void a_small_write_waits_alone_where_others_would_wait_for_it(void **stat
     assert_int_equal(w.told.size, 0);
     const struct request zadd = naming("zadd z 5 n500", 0);
     assert_written_at_once(&w, &zadd, ":0\r\n");
+    for (int i = 0; i < 20; i++) /* the processor is taken away now and then */
+        sleeps_note(&w.shard->fetches.sleeps, i % 4 == 0 ? 100 : 5000);
+    assert_false(waits_for(&w, "set n1 w", other));
+    for (int i = 0; i < 20; i++) /* a very slow disk, some of whose blocks are in memory */
+        sleeps_note(&w.shard->fetches.sleeps, i % 2 == 0 ? 0 : 5000);
+    assert_false(waits_for(&w, "incr hot", other));
     assert_true(waits_for(&w, "set n1 w", other)); /* a reader is there */
     sw_request_clear(&read);
     sw_clear(&w);
