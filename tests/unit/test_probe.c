@@ -219,8 +219,8 @@ static void the_id_of_a_client_that_may_wait_is_no_argument(void **state)
 {
     (void)state;
     const struct bytes args[] = {BYTES("blpop"), BYTES("l"), BYTES("0"), BYTES("12345678")};
-    const struct request r = {.kind = REQ_COMMAND, .flags = REQUEST_CLIENT, .args = args,
-                              .arg_count = ARRAY_COUNT(args)};
+    const struct request r = {
+        .kind = REQ_COMMAND, .flags = REQUEST_CLIENT, .args = args, .arg_count = ARRAY_COUNT(args)};
     struct sw_world w;
     begin(&w);
     assert_true(shard_write(w.shard, &r, NULL));
