@@ -129,10 +129,8 @@ void exec_command(struct machine *m, struct exec *x, const struct request *r)
 /* At its place in the log: it may wait, if it is one that does. */
 static void run_command(struct run *run, struct exec *x)
 {
-    struct request command = *run->request;
+    const struct request command = request_without_client(run->request);
     struct wish block = {0};
-    if (command.flags & REQUEST_CLIENT)
-        command.arg_count--;
     x->block = &block;
     exec_command(run->machine, x, &command);
     x->block = NULL;

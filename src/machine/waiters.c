@@ -73,7 +73,7 @@ static bool can_be_served(const struct waiter_row *row)
     const struct request *r = &row->request;
     if (!entry_request_is_valid(r) || r->kind != REQ_COMMAND)
         return false;
-    const uint32_t count = r->arg_count - ((r->flags & REQUEST_CLIENT) != 0);
+    const uint32_t count = request_without_client(r).arg_count;
     const struct command *c = command_find(r->args, count, NULL);
     return c != NULL && (c->flags & CMD_BLOCKING) != 0 && command_arity_fits(c, count) &&
            row->first + row->count <= count;
@@ -251,8 +251,7 @@ static bool serve_one(struct run *run, struct waiter *w, struct waited *key)
     struct waiter_row row;
     struct exec x;
     load_row(m, w, &row);
-    if (row.request.flags & REQUEST_CLIENT)
-        row.request.arg_count--;
+    row.request = request_without_client(&row.request);
     exec_begin(m, &x, &row.request);
     x.chance = run->chance;
     const bool wanted = begin_reply(m, w, &x);

@@ -134,7 +134,7 @@ static void count_out(struct waiters *w, const struct waiter *waiter)
 /* Of XREADGROUP GROUP group consumer ...: all but the consumer. False: r is no such request. */
 static bool name_kind(const struct request *r, struct buf *name)
 {
-    const uint32_t count = r->arg_count - ((r->flags & REQUEST_CLIENT) != 0);
+    const uint32_t count = request_without_client(r).arg_count;
     uint32_t consumer = UINT32_MAX;
     buf_reset(name);
     buf_append_u8(name, r->db);
