@@ -138,18 +138,17 @@ static bool is_first_rehearsal(struct machine *m, const struct request *r, bool 
 }
 
 static bool of_write(struct machine *m, const struct command *write, struct request r,
-                     const struct walk_finder *f)
+                     struct key_list *keys, const struct walk_finder *f)
 {
     const bool is_before_log = f->walks->is_before_log, is_like_read = write->reads_like != NULL;
-    struct key_list keys;
     if ((is_before_log ? write->draws : write->reads_much) ||
         !(is_like_read || ahead_write_walks(write, &r)))
         return true;
     if (is_like_read)
         r = read_like(m, &r, write->reads_like);
-    const struct command *command = ahead_keys(m, &r, &keys);
-    const bool is_cold = command != NULL && (is_like_read ? is_cold_read(m, command, &r, &keys)
-                                                          : is_cold_write(m, &r, &keys));
+    const struct command *command = is_like_read ? ahead_keys(m, &r, keys) : write;
+    const bool is_cold = command != NULL && (is_like_read ? is_cold_read(m, command, &r, keys)
+                                                          : is_cold_write(m, &r, keys));
     return !is_cold || !is_first_rehearsal(m, &r, is_before_log) || hand_out(m, command, &r, f);
 }
 
@@ -163,7 +162,7 @@ static bool of_command(struct machine *m, const struct request *r, const struct 
     if (command->flags & CMD_TRY_READ)
         return of_script(m, command, r, f);
     if (!command_reads(command, r->args, r->arg_count))
-        return of_write(m, command, *r, f);
+        return of_write(m, command, *r, &keys, f);
     if (!f->is_origin || f->walks->is_before_log || !is_cold_read(m, command, r, &keys))
         return true;
     return hand_out(m, command, r, f);
