@@ -6,7 +6,7 @@ import time
 from avow import Client, Cluster, Node, patience
 
 COUNT = 20000
-FILL = """for i = 1, ARGV[1] do
+FILL = """for i = tonumber(ARGV[1]), ARGV[2] do
     redis.call('SET', 'key:' .. i, i) redis.call('HSET', 'hash', i, i) redis.call('RPUSH', 'list', i)
     redis.call('SADD', 'set', 'm' .. i) redis.call('ZADD', 'zset', i / 3, 'm' .. i) redis.call('XADD', 'stream', i .. '-0', 'f', i)
     redis.call('ARSET', 'array', i * 2, i) redis.call('GEOADD', 'places', i / 1000, i / 2000, i)
@@ -32,10 +32,16 @@ def worker_ns(node: Node) -> int:
     return total
 
 
+def fill(node: Node) -> None:
+    """In parts: under a sanitizer one script for all takes longer than a client waits."""
+    for before in range(0, COUNT, 1000):
+        node.call("EVAL", FILL, 0, before + 1, before + 1000)
+
+
 def filled(cluster: Cluster) -> Node:
     cluster.form()
     node = cluster.nodes[-1]
-    node.call("EVAL", FILL, 0, COUNT)
+    fill(node)
     node.call("SET", "string", "text" * (2 << 20))
     node.call("SET", "zeros", bytes(8 << 20) + b"x")
     node.call("SAVE")
@@ -85,7 +91,7 @@ def long_reads_outlive_their_keys_and_their_clients() -> None:
         while node.info("memory")["lazyfree_pending_objects"] != "0":
             assert time.monotonic() < end + 30, "graves that were viewed stay"
             time.sleep(0.05)
-        node.call("EVAL", FILL, 0, COUNT)
+        fill(node)
         node.call("SAVE")
         for client in clients[1::2]:
             client.send("KEYS", "*")
