@@ -50,11 +50,7 @@ static struct request naming(const char *head, uint32_t count)
 {
     static char names[NAMES_MAX][12];
     static struct bytes args[8 + NAMES_MAX];
-    struct request r = {.kind = REQ_COMMAND, .args = args};
-    for (size_t size; *head != '\0'; head += size + (head[size] == ' ')) {
-        size = strcspn(head, " ");
-        args[r.arg_count++] = bytes_of(head, size);
-    }
+    struct request r = sw_words(head, 0, args);
     for (uint32_t i = 0; i < count; i++) {
         const int size = snprintf(names[i], sizeof(names[i]), "n%u", i);
         args[r.arg_count++] = bytes_of(names[i], (size_t)size);
