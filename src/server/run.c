@@ -108,6 +108,12 @@ static bool may_write(const struct server *s)
            !s->io_load.is_high && queue_is_empty(&s->ready) && clients_only_write(s);
 }
 
+/* Would a single voter's sync in place hold anybody up? A lone client waits for it in any case. */
+static bool is_needed_meanwhile(const struct server *s)
+{
+    return s->io_load.is_high || (s->conn_count > 1 && !clients_only_write(s));
+}
+
 /* false: it took so long that the stand-in has done steps. */
 static bool write_log(struct server *s)
 {
@@ -123,6 +129,7 @@ static bool write_log(struct server *s)
 /* false: the rest of this step is void, and the next one due at once. */
 static bool turn_consensus(struct server *s, bool is_idle)
 {
+    node_set_busy(s->node, is_needed_meanwhile(s));
     struct consensus_turned turned = node_consensus_turn(s->node, is_idle && may_write(s));
     if (turned.writes && !write_log(s)) {
         s->run.due_us = 0;
@@ -138,7 +145,6 @@ static bool turn_consensus(struct server *s, bool is_idle)
 static void step(struct server *s)
 {
     struct run *r = &s->run;
-    node_set_busy(s->node, s->io_load.is_high);
     /* A single voter that reads its sockets itself is a sixth slower with naps. */
     if (s->shard != NULL && r->due_us != 0 && (!s->status.is_alone || s->io_load.is_high))
         loop_nap(shard_nap_us(s->shard));

@@ -81,6 +81,24 @@ def a_single_voter_with_io_threads_reads_while_it_syncs() -> None:
         assert written.result() == 1001
 
 
+def a_single_voter_leaves_syncs_to_the_log_writer_while_others_read() -> None:
+    with Cluster(1, namespaces=False, options=["--io-threads", "1"]) as cluster:
+        node = cluster.nodes[0]
+        node.disk = BadDisk(node, False)
+        cluster.form()
+        make_quick(cluster)
+        count = syncs_in_place(cluster, (node, "GET n"), (node, "INCR n"))[0]
+        assert count < 50, count  # a few after a pause of this machine
+        assert syncs_in_place(cluster, (node, "INCR n"))[0] >= 500
+        before, lone = in_place(node), Client(node.address)
+        wait_for("others are connected", lambda: b"connected_clients:1\r" in lone.call("INFO", "clients"), 10)
+        for number in range(1000, 1100):
+            assert int(lone.call("GET", "n")) == number
+            lone.call("INCR", "n")
+        lone.close()
+        assert in_place(node) >= before + 100
+
+
 def hang_in_place(cluster: Cluster, victim: Node, meanwhile) -> bool:
     """Its next sync hangs, and its clients are served all the same. Whether that one was the main thread's."""
     make_quick(cluster)
@@ -160,4 +178,5 @@ TESTS = [
     only_who_has_nothing_but_writes_syncs_in_place, with_one_thread_no_sync_is_in_place,
     clients_are_served_while_a_sync_in_place_hangs, a_node_begins_to_stop_while_its_sync_hangs,
     the_threads_change_places_again_and_again, a_single_voter_with_io_threads_reads_while_it_syncs,
+    a_single_voter_leaves_syncs_to_the_log_writer_while_others_read,
 ]
