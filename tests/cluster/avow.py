@@ -37,8 +37,8 @@ class Skipped(Exception):
 class Client:
     """One connection. call() returns int, bytes, None, list, or raises ReplyError."""
 
-    def __init__(self, address, timeout=30):
-        self.socket = socket.create_connection(address, timeout)
+    def __init__(self, address, timeout=None):
+        self.socket = socket.create_connection(address, patience(30) if timeout is None else timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buffer = b""
 
@@ -110,6 +110,8 @@ def make_certificates(directory, *names):
 @functools.cache
 def is_sanitized():
     """The server is built with sanitizers: some ten times slower."""
+    if not os.path.exists(SERVER):  # a Client of an installed server
+        return False
     with open(SERVER, "rb") as f:
         return re.search(rb"__[at]san_init", f.read()) is not None
 
@@ -308,7 +310,7 @@ class Node:
         self.process.terminate()
         return self.process.wait(seconds)
 
-    def call(self, *words, timeout=30):
+    def call(self, *words, timeout=None):
         client = Client(self.address, timeout)
         try:
             return client.call(*words)

@@ -80,7 +80,7 @@ def long_reads_outlive_their_keys_and_their_clients() -> None:
         clients = [Client(node.address) for _ in range(70)]  # more than the worker queues
         for client in clients:
             client.send("DUMP", "zset")
-        end = time.monotonic() + 30
+        end = time.monotonic() + patience(30)
         while int(node.info("stats")["keyspace_hits"]) < before + len(clients):
             assert time.monotonic() < end
         for client in clients[::2]:
@@ -89,7 +89,7 @@ def long_reads_outlive_their_keys_and_their_clients() -> None:
         node.call("SAVE")
         assert all(client.receive() == whole for client in clients[1::2])
         while node.info("memory")["lazyfree_pending_objects"] != "0":
-            assert time.monotonic() < end + 30, "graves that were viewed stay"
+            assert time.monotonic() < end + patience(30), "graves that were viewed stay"
             time.sleep(0.05)
         fill(node)
         node.call("SAVE")
@@ -104,8 +104,8 @@ def a_walk_that_nobody_waits_for_ends() -> None:
     with Cluster(1, namespaces=False) as cluster:
         cluster.form()
         node = cluster.nodes[0]
-        node.call("EVAL", "for i = 1, ARGV[1] do redis.call('SET', ARGV[2] .. i, i) end", 0, COUNT, "a" * 3000, timeout=patience(30))
-        node.call("SAVE", timeout=patience(30))
+        node.call("EVAL", "for i = 1, ARGV[1] do redis.call('SET', ARGV[2] .. i, i) end", 0, COUNT, "a" * 3000)
+        node.call("SAVE")
 
         def walking(*words: object) -> Client:
             client, before, end = Client(node.address), worker_ns(node), time.monotonic() + 30
