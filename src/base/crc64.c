@@ -33,9 +33,10 @@ uint64_t crc64_add(uint64_t crc, struct bytes b)
     size_t left = b.size;
     for (; left >= 8; left -= 8, next += 8) {
         const uint64_t word = get_le64(next) ^ crc;
-        crc = 0;
-        for (int t = 0; t < 8; t++)
-            crc ^= tables[7 - t][word >> 8 * t & 0xff];
+        /* Written out: -O2 keeps a loop, which takes several times as long. */
+        crc = tables[7][word & 0xff] ^ tables[6][word >> 8 & 0xff] ^ tables[5][word >> 16 & 0xff] ^
+              tables[4][word >> 24 & 0xff] ^ tables[3][word >> 32 & 0xff] ^
+              tables[2][word >> 40 & 0xff] ^ tables[1][word >> 48 & 0xff] ^ tables[0][word >> 56];
     }
     for (; left > 0; left--, next++)
         crc = crc >> 8 ^ tables[0][(crc ^ *next) & 0xff];

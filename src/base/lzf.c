@@ -9,6 +9,7 @@
 #define MATCH_MIN 3
 #define MATCH_MAX 264
 #define SHORT_MATCH_MAX 8
+#define SHORT_INPUT_MAX 512 /* up to there its slots are cleared faster than the whole table */
 
 static uint32_t hash_of(const uint8_t *at)
 {
@@ -61,12 +62,24 @@ static size_t match_size(const uint8_t *a, const uint8_t *b, const uint8_t *end)
     return size;
 }
 
+/* Afterwards all slots that in can name are 0. */
+static void clear_slots(size_t met[static 1 << HASH_BITS], struct bytes in)
+{
+    if (in.size > SHORT_INPUT_MAX) {
+        memset(met, 0, sizeof(*met) << HASH_BITS);
+        return;
+    }
+    for (size_t at = 0; at + MATCH_MIN <= in.size; at++)
+        met[hash_of(bytes_data(in) + at)] = 0;
+}
+
 size_t lzf_compress(struct bytes in, uint8_t *out, size_t out_max)
 {
     const uint8_t *data = bytes_data(in);
-    size_t met[1 << HASH_BITS] = {0}; /* position + 1 */
+    size_t met[1 << HASH_BITS]; /* position + 1 */
     struct output o = {out, 0, out_max};
     size_t at = 0, literals = 0; /* from where on nothing is written yet */
+    clear_slots(met, in);
     while (at + MATCH_MIN <= in.size) {
         size_t *slot = &met[hash_of(data + at)];
         const size_t before = *slot;

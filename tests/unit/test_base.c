@@ -383,6 +383,7 @@ static void lzf_gives_back_what_was_packed(void **state)
     struct prng p;
     prng_seed(&p, 3);
     size_t shrunk = 0;
+    uint64_t sum = 0;
     for (uint32_t round = 0; round < 400; round++) {
         const size_t size = (size_t)prng_below(&p, round % 4 == 0 ? sizeof(text) : 100);
         const uint64_t letters = 1 + prng_below(&p, round % 3 == 0 ? 256 : 4);
@@ -392,6 +393,7 @@ static void lzf_gives_back_what_was_packed(void **state)
         assert_true(packed_size <= size);
         if (packed_size == 0)
             continue;
+        sum = crc64_add(sum, bytes_of(packed, packed_size));
         assert_true(size <= packed_size * LZF_RATIO_MAX);
         assert_true(lzf_decompress(bytes_of(packed, packed_size), back, size));
         assert_memory_equal(back, text, size);
@@ -399,6 +401,7 @@ static void lzf_gives_back_what_was_packed(void **state)
         shrunk++;
     }
     assert_in_range(shrunk, 200, 399);
+    assert_int_equal(sum, 0xb9910a6b0a08c1b0); /* as released: a script may store a payload */
 }
 
 static void crc32c_continues_over_pieces_and_both_ways_agree(void **state)
