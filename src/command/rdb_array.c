@@ -35,18 +35,20 @@ static void put_value(struct buf *out, struct bytes value)
     }
 }
 
-void rdb_put_array(struct object *o, struct buf *out)
+void rdb_put_array(struct object *o, const struct rdb_target *t)
 {
+    struct buf *out = t->out;
     const uint64_t next = array_next(o);
     struct array_walk w;
     struct bytes value;
     uint64_t index;
+    rdb_put_type(t, RDB_ARRAY);
     rdb_put_length(out, object_count(o));
     rdb_put_length(out, next > 0);
     if (next > 0)
         rdb_put_length(out, next - 1);
     array_walk_begin(&w, o, (struct array_range){0, ARRAY_INDEX_MAX}, FORWARD);
-    while (array_walk_next(&w, &index, &value)) {
+    while (rdb_goes_on(t) && array_walk_next(&w, &index, &value)) {
         rdb_put_length(out, index);
         put_value(out, value);
     }

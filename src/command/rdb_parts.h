@@ -73,8 +73,29 @@ bool rdb_read_stream(struct rdb_source *s, int form);
 
 void rdb_put_length(struct buf *out, uint64_t length);
 void rdb_put_string(struct buf *out, struct bytes s);
-/* The oldest form that says all of it, but for when consumers were active: type and value. */
-void rdb_put_stream(struct object *o, struct buf *out);
-void rdb_put_array(struct object *o, struct buf *out);
+
+/* Where a value goes: into a payload, which is held whole, or piece by piece into a file. */
+struct rdb_target {
+    struct buf *out;
+    /* Of a file alone. drain is called between elements, and may take what out holds; false, from
+     * then on: nobody wants the rest. */
+    struct bytes key;
+    bool (*drain)(void *context);
+    void *context;
+};
+
+static inline bool rdb_goes_on(const struct rdb_target *t)
+{
+    return t->drain == NULL || t->drain(t->context);
+}
+
+/* In a file the key follows it. */
+void rdb_put_type(const struct rdb_target *t, enum rdb_type type);
+/* Each of these puts the type and the value. timed: as for rdb_write(). */
+void rdb_put_object(struct object *o, const struct settings *settings, bool timed,
+                    const struct rdb_target *t);
+/* The oldest form that says all of it, but for when consumers were active. */
+void rdb_put_stream(struct object *o, const struct rdb_target *t);
+void rdb_put_array(struct object *o, const struct rdb_target *t);
 
 #endif

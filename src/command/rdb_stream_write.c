@@ -126,13 +126,14 @@ static void put_id_lengths(struct buf *out, struct stream_id id)
 
 /* Pending ones: of the group with what is known of them, of a consumer their ids alone. */
 static void put_pending(struct object *o, const struct stream_group *g,
-                        const struct stream_consumer *c, struct buf *out)
+                        const struct stream_consumer *c, const struct rdb_target *t)
 {
+    struct buf *out = t->out;
     struct pending_cursor cursor;
     struct stream_pending p;
     rdb_put_length(out, c == NULL ? g->pending : c->pending);
     pending_walk(o, g, c == NULL ? 0 : c->number, STREAM_ID_MIN, &cursor);
-    while (pending_next(&cursor, &p)) {
+    while (rdb_goes_on(t) && pending_next(&cursor, &p)) {
         uint8_t key[STREAM_ID_SIZE];
         buf_append_bytes(out, stream_id_encode(p.id, key));
         if (c == NULL) {
@@ -144,8 +145,9 @@ static void put_pending(struct object *o, const struct stream_group *g,
 }
 
 /* In the order in which they were given back. */
-static void put_released(struct object *o, const struct stream_group *g, struct buf *out)
+static void put_released(struct object *o, const struct stream_group *g, const struct rdb_target *t)
 {
+    struct buf *out = t->out;
     struct time_cursor cursor;
     struct stream_pending p;
     uint8_t key[STREAM_ID_SIZE];
@@ -154,38 +156,41 @@ static void put_released(struct object *o, const struct stream_group *g, struct 
         return;
     time_walk(o, g, &cursor);
     cursor.others = 0;
-    while (time_next(&cursor, &p))
+    while (rdb_goes_on(t) && time_next(&cursor, &p))
         buf_append_bytes(out, stream_id_encode(p.id, key));
     time_walk_end(&cursor);
 }
 
 static void put_group(struct object *o, const struct stream_group *g, enum rdb_type type,
-                      struct buf *out)
+                      const struct rdb_target *t)
 {
+    struct buf *out = t->out;
     struct consumer_cursor cursor;
     struct stream_consumer c;
     rdb_put_string(out, g->name);
     put_id_lengths(out, g->last);
     rdb_put_length(out, (uint64_t)g->entries_read);
-    put_pending(o, g, NULL, out);
+    put_pending(o, g, NULL, t);
     rdb_put_length(out, g->consumer_count);
     consumer_walk(o, g, &cursor);
-    while (consumer_next(&cursor, &c)) {
+    while (rdb_goes_on(t) && consumer_next(&cursor, &c)) {
         rdb_put_string(out, c.name);
         buf_append_le64(out, c.seen_ms);
         if (type >= RDB_STREAM_3)
             buf_append_le64(out, (uint64_t)c.active_ms);
-        put_pending(o, g, &c, out);
+        put_pending(o, g, &c, t);
     }
     consumer_walk_end(&cursor);
     if (type >= RDB_STREAM_5)
-        put_released(o, g, out);
+        put_released(o, g, t);
 }
 
 /* --- producers -------------------------------------------------------------------------------- */
 
-static void put_producers(struct object *o, const struct stream_producers *p, struct buf *out)
+static void put_producers(struct object *o, const struct stream_producers *p,
+                          const struct rdb_target *t)
 {
+    struct buf *out = t->out;
     struct object_cursor cursor;
     struct bytes name;
     uint64_t ids;
@@ -194,7 +199,7 @@ static void put_producers(struct object *o, const struct stream_producers *p, st
     rdb_put_length(out, p->ids_max);
     rdb_put_length(out, p->producers);
     producers_walk(o, &cursor);
-    while (p->producers > 0 && producers_next(&cursor, &name, &ids, &d.next)) {
+    while (p->producers > 0 && rdb_goes_on(t) && producers_next(&cursor, &name, &ids, &d.next)) {
         rdb_put_string(out, name);
         rdb_put_length(out, ids);
         while (d.next != 0) {
@@ -210,14 +215,14 @@ static void put_producers(struct object *o, const struct stream_producers *p, st
 
 /* --- the whole -------------------------------------------------------------------------------- */
 
-static void put_nodes(struct object *o, struct buf *out)
+static void put_nodes(struct object *o, const struct rdb_target *t)
 {
     struct object_cursor nodes, entries;
     struct stream_node n;
     object_seek(o, &nodes, SPACE_NODE, BYTES_NONE, FORWARD);
     object_seek(o, &entries, SPACE_ENTRY, BYTES_NONE, FORWARD);
-    while (stream_node_next(&nodes, &n))
-        put_node(&n, &entries, out);
+    while (rdb_goes_on(t) && stream_node_next(&nodes, &n))
+        put_node(&n, &entries, t->out);
     object_cursor_close(&entries);
     object_cursor_close(&nodes);
 }
@@ -236,8 +241,9 @@ static enum rdb_type choose_type(struct object *o, const struct stream_producers
     return producers_are_told(p) ? RDB_STREAM_4 : RDB_STREAM_2;
 }
 
-void rdb_put_stream(struct object *o, struct buf *out)
+void rdb_put_stream(struct object *o, const struct rdb_target *t)
 {
+    struct buf *out = t->out;
     struct stream s;
     struct stream_producers p;
     struct object_cursor cursor;
@@ -245,9 +251,9 @@ void rdb_put_stream(struct object *o, struct buf *out)
     stream_facts(o, &s);
     producers_get(o, &p);
     const enum rdb_type type = choose_type(o, &p);
-    buf_append_u8(out, (uint8_t)type);
+    rdb_put_type(t, type);
     rdb_put_length(out, s.node_count);
-    put_nodes(o, out);
+    put_nodes(o, t);
     rdb_put_length(out, object_count(o));
     put_id_lengths(out, s.last);
     put_id_lengths(out, s.first);
@@ -255,9 +261,9 @@ void rdb_put_stream(struct object *o, struct buf *out)
     rdb_put_length(out, s.added);
     rdb_put_length(out, s.group_count);
     group_walk(o, &cursor);
-    while (group_next(&cursor, &g))
-        put_group(o, &g, type, out);
+    while (rdb_goes_on(t) && group_next(&cursor, &g))
+        put_group(o, &g, type, t);
     object_cursor_close(&cursor);
     if (type >= RDB_STREAM_4)
-        put_producers(o, &p, out);
+        put_producers(o, &p, t);
 }

@@ -76,15 +76,23 @@ void rdb_put_string(struct buf *out, struct bytes s)
     buf_append_bytes(out, s);
 }
 
+void rdb_put_type(const struct rdb_target *t, enum rdb_type type)
+{
+    buf_append_u8(t->out, (uint8_t)type);
+    if (t->drain != NULL)
+        rdb_put_string(t->out, t->key);
+}
+
 /* --- hashes, sets, sorted sets ---------------------------------------------------------------- */
 
 /* The elements of space one by one; into a listpack, or as strings. */
-static void put_pairs(struct object *o, struct buf *out, bool listpack)
+static void put_pairs(struct object *o, const struct rdb_target *t, bool listpack)
 {
+    struct buf *out = t->out;
     struct object_cursor cursor;
     struct bytes field, value;
     object_seek(o, &cursor, SPACE_FIELD, BYTES_NONE, FORWARD);
-    while (object_next(&cursor, &field, &value)) {
+    while (rdb_goes_on(t) && object_next(&cursor, &field, &value)) {
         if (listpack) {
             listpack_append(out, field);
             listpack_append(out, value);
@@ -97,12 +105,13 @@ static void put_pairs(struct object *o, struct buf *out, bool listpack)
 }
 
 /* Members with scores: from the lowest on in a listpack, else from the highest, as Redis. */
-static void put_scored(struct object *o, struct buf *out, bool listpack)
+static void put_scored(struct object *o, const struct rdb_target *t, bool listpack)
 {
+    struct buf *out = t->out;
     struct object_cursor cursor;
     struct bytes subkey, nothing;
     object_seek(o, &cursor, SPACE_SCORE, BYTES_NONE, listpack ? FORWARD : BACKWARD);
-    while (object_next(&cursor, &subkey, &nothing)) {
+    while (rdb_goes_on(t) && object_next(&cursor, &subkey, &nothing)) {
         const double score = zset_stored_score(subkey);
         const struct bytes member = bytes_from(subkey, sizeof(uint64_t));
         if (listpack) {
@@ -119,10 +128,10 @@ static void put_scored(struct object *o, struct buf *out, bool listpack)
     object_cursor_close(&cursor);
 }
 
-typedef void put_elements(struct object *o, struct buf *out, bool listpack);
+typedef void put_elements(struct object *o, const struct rdb_target *t, bool listpack);
 
 /* The earliest deadline of a hash's fields; 0: none has one. */
-static uint64_t first_deadline(struct object *o)
+static uint64_t first_deadline(struct object *o, const struct rdb_target *t)
 {
     uint64_t first = 0;
     if (o->type != TYPE_HASH || o->fields_size == 0) /* none ever had */
@@ -130,7 +139,7 @@ static uint64_t first_deadline(struct object *o)
     struct object_cursor cursor;
     struct bytes field, value;
     object_seek(o, &cursor, SPACE_FIELD, BYTES_NONE, FORWARD);
-    while (object_next(&cursor, &field, &value)) {
+    while (rdb_goes_on(t) && object_next(&cursor, &field, &value)) {
         const uint64_t deadline = object_field_deadline(o, field);
         if (deadline > 0 && (first == 0 || deadline < first))
             first = deadline;
@@ -140,15 +149,16 @@ static uint64_t first_deadline(struct object *o)
 }
 
 /* As 7.4: each field with its deadline, told from the first one on. */
-static void put_timed(struct object *o, struct buf *out, uint64_t first)
+static void put_timed(struct object *o, const struct rdb_target *t, uint64_t first)
 {
+    struct buf *out = t->out;
     struct object_cursor cursor;
     struct bytes field, value;
-    buf_append_u8(out, RDB_HASH_TIMED);
+    rdb_put_type(t, RDB_HASH_TIMED);
     buf_append_le64(out, first);
     rdb_put_length(out, object_count(o));
     object_seek(o, &cursor, SPACE_FIELD, BYTES_NONE, FORWARD);
-    while (object_next(&cursor, &field, &value)) {
+    while (rdb_goes_on(t) && object_next(&cursor, &field, &value)) {
         const uint64_t deadline = object_field_deadline(o, field);
         rdb_put_length(out, deadline == 0 ? 0 : deadline - first + 1);
         rdb_put_string(out, field);
@@ -157,35 +167,35 @@ static void put_timed(struct object *o, struct buf *out, uint64_t first)
     object_cursor_close(&cursor);
 }
 
-static void put_hash_or_zset(struct object *o, struct buf *out, put_elements *put)
+static void put_hash_or_zset(struct object *o, const struct rdb_target *t, put_elements *put)
 {
     const bool is_hash = o->type == TYPE_HASH;
     const uint64_t count = object_count(o);
     if (o->encoding != ENCODING_LISTPACK ||
         o->size_bytes + count * BLOB_OVERHEAD > LISTPACK_SIZE_MAX) {
-        buf_append_u8(out, is_hash ? RDB_HASH : RDB_ZSET_2);
-        rdb_put_length(out, count);
-        put(o, out, false);
+        rdb_put_type(t, is_hash ? RDB_HASH : RDB_ZSET_2);
+        rdb_put_length(t->out, count);
+        put(o, t, false);
         return;
     }
     struct buf blob = {0};
     listpack_begin(&blob);
-    put(o, &blob, true);
+    put(o, &(struct rdb_target){.out = &blob}, true);
     listpack_end(&blob, 2 * count);
-    buf_append_u8(out, is_hash ? RDB_HASH_LISTPACK : RDB_ZSET_LISTPACK);
-    rdb_put_string(out, buf_bytes(&blob));
+    rdb_put_type(t, is_hash ? RDB_HASH_LISTPACK : RDB_ZSET_LISTPACK);
+    rdb_put_string(t->out, buf_bytes(&blob));
     buf_clear(&blob);
 }
 
-static void put_members(struct object *o, struct buf *out)
+static void put_members(struct object *o, const struct rdb_target *t)
 {
     struct object_cursor cursor;
     struct bytes member, nothing;
-    buf_append_u8(out, RDB_SET);
-    rdb_put_length(out, object_count(o));
+    rdb_put_type(t, RDB_SET);
+    rdb_put_length(t->out, object_count(o));
     object_seek(o, &cursor, SPACE_MEMBER, BYTES_NONE, FORWARD);
-    while (object_next(&cursor, &member, &nothing))
-        rdb_put_string(out, member);
+    while (rdb_goes_on(t) && object_next(&cursor, &member, &nothing))
+        rdb_put_string(t->out, member);
     object_cursor_close(&cursor);
 }
 
@@ -195,7 +205,7 @@ static int compare_numbers(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-static void put_intset(struct object *o, struct buf *out)
+static void put_intset(struct object *o, const struct rdb_target *t)
 {
     const size_t count = (size_t)object_count(o);
     int64_t *numbers = xmalloc(count * sizeof(*numbers));
@@ -221,8 +231,8 @@ static void put_intset(struct object *o, struct buf *out)
     for (size_t i = 0; i < count; i++)
         for (uint32_t byte = 0; byte < width; byte++)
             buf_append_u8(&blob, (uint8_t)((uint64_t)numbers[i] >> 8 * byte));
-    buf_append_u8(out, RDB_SET_INTSET);
-    rdb_put_string(out, buf_bytes(&blob));
+    rdb_put_type(t, RDB_SET_INTSET);
+    rdb_put_string(t->out, buf_bytes(&blob));
     buf_clear(&blob);
     free(numbers);
 }
@@ -231,24 +241,32 @@ static void put_intset(struct object *o, struct buf *out)
 
 #define NODE_OVERHEAD 8 /* as Redis estimates what an element takes beyond its own size */
 #define NODE_COUNTED_SIZE_MAX 8192
+#define HELD_LIST_BYTES_MAX (1 << 20) /* a larger one is read twice for a file */
 
 struct nodes {
-    struct buf *out;
+    struct buf *out; /* NULL: they are only counted */
     struct buf blob; /* of the node that is being filled */
     uint64_t in_blob, count;
     int64_t fill; /* list-max-listpack-size */
 };
+
+static void put_node(struct nodes *n, enum rdb_node kind, struct bytes node)
+{
+    n->count++;
+    if (n->out == NULL)
+        return;
+    rdb_put_length(n->out, kind);
+    rdb_put_string(n->out, node);
+}
 
 static void end_node(struct nodes *n)
 {
     if (n->in_blob == 0)
         return;
     listpack_end(&n->blob, n->in_blob);
-    rdb_put_length(n->out, RDB_NODE_LISTPACK);
-    rdb_put_string(n->out, buf_bytes(&n->blob));
+    put_node(n, RDB_NODE_LISTPACK, buf_bytes(&n->blob));
     buf_reset(&n->blob);
     n->in_blob = 0;
-    n->count++;
 }
 
 /* Whether a node, whose blob has no end mark yet, may take one more element of size bytes. */
@@ -273,9 +291,7 @@ static void put_in_node(struct nodes *n, struct bytes value)
         end_node(n);
     if (value.size >= LISTPACK_SIZE_MAX) { /* only a node of its own holds it */
         end_node(n);
-        rdb_put_length(n->out, RDB_NODE_PLAIN);
-        rdb_put_string(n->out, value);
-        n->count++;
+        put_node(n, RDB_NODE_PLAIN, value);
         return;
     }
     if (n->in_blob == 0)
@@ -303,63 +319,81 @@ bool rdb_list_is_listpack(struct object *o, const struct settings *settings)
     return fits;
 }
 
-static void put_list(struct object *o, const struct settings *settings, struct buf *out)
+/* How many nodes went to out. */
+static uint64_t put_nodes(struct object *o, const struct settings *settings,
+                          const struct rdb_target *t, struct buf *out)
 {
-    struct buf written = {0};
-    struct nodes n = {.out = &written, .fill = settings->list_max_listpack_size};
+    struct nodes n = {.out = out, .fill = settings->list_max_listpack_size};
     struct object_cursor cursor;
     struct bytes position, value;
     object_seek(o, &cursor, SPACE_ELEMENT, BYTES_NONE, FORWARD);
-    while (object_next(&cursor, &position, &value))
+    while (rdb_goes_on(t) && object_next(&cursor, &position, &value))
         put_in_node(&n, value);
     object_cursor_close(&cursor);
     end_node(&n);
-    buf_append_u8(out, RDB_LIST_QUICKLIST_2);
-    rdb_put_length(out, n.count);
-    buf_append_bytes(out, buf_bytes(&written));
-    buf_clear(&written);
     buf_clear(&n.blob);
+    return n.count;
+}
+
+/* The number of nodes stands in front of them. */
+static void put_list(struct object *o, const struct settings *settings, const struct rdb_target *t)
+{
+    const bool is_held = t->drain == NULL || o->size_bytes <= HELD_LIST_BYTES_MAX;
+    struct buf held = {0};
+    const uint64_t count = put_nodes(o, settings, t, is_held ? &held : NULL);
+    rdb_put_type(t, RDB_LIST_QUICKLIST_2);
+    rdb_put_length(t->out, count);
+    if (is_held)
+        buf_append_bytes(t->out, buf_bytes(&held));
+    else
+        put_nodes(o, settings, t, t->out);
+    buf_clear(&held);
 }
 
 /* --- all types -------------------------------------------------------------------------------- */
 
-void rdb_write(struct object *o, const struct settings *settings, bool timed, struct buf *out)
+void rdb_put_object(struct object *o, const struct settings *settings, bool timed,
+                    const struct rdb_target *t)
 {
-    const size_t begun = out->size;
-    const uint64_t first = timed ? first_deadline(o) : 0;
+    const uint64_t first = timed ? first_deadline(o, t) : 0;
     switch (o->type) {
     case TYPE_STRING:
-        buf_append_u8(out, RDB_STRING);
-        rdb_put_string(out, object_string(o));
+        rdb_put_type(t, RDB_STRING);
+        rdb_put_string(t->out, object_string(o));
         break;
     case TYPE_LIST:
-        put_list(o, settings, out);
+        put_list(o, settings, t);
         break;
     case TYPE_SET:
         if (o->encoding == ENCODING_INTSET)
-            put_intset(o, out);
+            put_intset(o, t);
         else
-            put_members(o, out);
+            put_members(o, t);
         break;
     case TYPE_HASH:
         if (first > 0)
-            put_timed(o, out, first);
+            put_timed(o, t, first);
         else
-            put_hash_or_zset(o, out, put_pairs);
+            put_hash_or_zset(o, t, put_pairs);
         break;
     case TYPE_ZSET:
-        put_hash_or_zset(o, out, put_scored);
+        put_hash_or_zset(o, t, put_scored);
         break;
     case TYPE_STREAM:
-        rdb_put_stream(o, out);
+        rdb_put_stream(o, t);
         break;
     case TYPE_ARRAY:
-        buf_append_u8(out, RDB_ARRAY);
-        rdb_put_array(o, out);
+        rdb_put_array(o, t);
         break;
     case TYPE_NONE:
         panic("an absent key has no payload");
     }
+}
+
+void rdb_write(struct object *o, const struct settings *settings, bool timed, struct buf *out)
+{
+    const size_t begun = out->size;
+    rdb_put_object(o, settings, timed, &(struct rdb_target){.out = out});
     rdb_put_footer(out, begun);
 }
 

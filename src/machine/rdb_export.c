@@ -17,9 +17,10 @@ struct export
     struct keyspace *k;
     const struct rdb_sink *sink;
     struct settings settings;
-    struct buf out, payload;
+    struct buf out;
     uint64_t sum, keys;
     bool timed; /* fields of some hash have deadlines */
+    bool is_stopped; /* by the sink */
 };
 
 static bool pass_on(struct export *x)
@@ -29,6 +30,14 @@ static bool pass_on(struct export *x)
     const bool goes_on = x->sink->write(x->sink->context, piece);
     buf_reset(&x->out);
     return goes_on;
+}
+
+static bool drain(void *context)
+{
+    struct export *x = context;
+    if (!x->is_stopped && x->out.size >= RDB_EXPORT_PIECE)
+        x->is_stopped = !pass_on(x);
+    return !x->is_stopped;
 }
 
 static void put_aux(struct export *x, const char *name, struct bytes value)
@@ -80,7 +89,6 @@ static void put_libraries(struct export *x)
     rdb_export_each_library(x->k, put_library, &x->out);
 }
 
-/* A payload of DUMP is the type, the value and a footer; here the key stands behind the type. */
 static void put_key(struct export *x, uint32_t db, struct bytes name)
 {
     struct object o;
@@ -89,12 +97,7 @@ static void put_key(struct export *x, uint32_t db, struct bytes name)
             buf_append_u8(&x->out, RDB_OPCODE_EXPIRE_MS);
             buf_append_le64(&x->out, o.deadline);
         }
-        buf_reset(&x->payload);
-        rdb_write(&o, &x->settings, x->timed, &x->payload);
-        const struct bytes payload = buf_bytes(&x->payload);
-        buf_append_u8(&x->out, *bytes_data(payload));
-        rdb_put_string(&x->out, name);
-        buf_append(&x->out, bytes_data(payload) + 1, payload.size - 1 - RDB_FOOTER_SIZE);
+        rdb_put_object(&o, &x->settings, x->timed, &(struct rdb_target){&x->out, name, drain, x});
         x->keys++;
     }
     object_close(&o);
@@ -106,7 +109,6 @@ static bool put_database(struct export *x, uint32_t db)
     struct bytes name;
     uint64_t position;
     enum type type;
-    bool goes_on = true;
     if (keyspace_size(x->k, db) == 0)
         return true;
     buf_append_u8(&x->out, RDB_OPCODE_SELECT);
@@ -115,13 +117,13 @@ static bool put_database(struct export *x, uint32_t db)
     rdb_put_length(&x->out, keyspace_size(x->k, db));
     rdb_put_length(&x->out, keyspace_expires(x->k, db));
     keyspace_walk(x->k, &cursor, db, 0);
-    while (goes_on && key_cursor_next(&cursor, &name, &position, &type)) {
+    cursor.keeps_rows = true;
+    while (drain(x) && key_cursor_next(&cursor, &name, &position, &type)) {
         put_key(x, db, name);
-        if (x->out.size >= RDB_EXPORT_PIECE)
-            goes_on = pass_on(x);
+        cache_turn(keyspace_cache(x->k)); /* until then it keeps each row that was read */
     }
     key_cursor_close(&cursor);
-    return goes_on;
+    return !x->is_stopped;
 }
 
 static bool put_end(struct export *x)
@@ -147,7 +149,6 @@ bool rdb_export(struct keyspace *k, const struct rdb_sink *sink, uint64_t *keys)
     goes_on = goes_on && put_end(&x);
     *keys = x.keys;
     buf_clear(&x.out);
-    buf_clear(&x.payload);
     return goes_on;
 }
 

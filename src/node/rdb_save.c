@@ -15,6 +15,7 @@
 
 #define RDB_SAVE_ID_BIT ((uint64_t)1 << 62) /* its checkpoints are not those of others */
 #define RDB_SAVE_FLUSH_US UINT64_C(30000000)
+#define RDB_SAVE_CACHE_BYTES ((size_t)1 << 20) /* one of 0 would not take what a walk has read */
 #define CANCELLED "the save was cancelled"
 
 /* --- in the workers --------------------------------------------------------------------------- */
@@ -60,7 +61,7 @@ static bool write_piece(void *context, struct bytes piece)
 static void export_state(struct rdb_save *r, struct kv *kv)
 {
     const struct rdb_sink sink = {write_piece, r};
-    struct cache *cache = cache_new(kv, 0);
+    struct cache *cache = cache_new(kv, RDB_SAVE_CACHE_BYTES);
     struct keyspace *k = keyspace_open(cache, r->place.hash_key);
     if (!rdb_export(k, &sink, &r->keys))
         CHECK(r->status != STATUS_OK);

@@ -14,6 +14,7 @@ import time
 from typing import Any
 
 from avow import Client, Cluster, ReplyError, Skipped
+from memory_tests import resident_mb
 
 IMPORT = os.environ.get("AVOW_IMPORT", "./avow-import")
 LIBRARY = "#!lua name=lib\nredis.register_function('twice', function(k, a) return a[1] * 2 end)"
@@ -287,6 +288,34 @@ def a_saved_file_is_loaded_by_redis() -> None:
         cluster.check_equal()
 
 
+def a_save_holds_neither_all_keys_nor_a_large_one_in_memory() -> None:
+    program = sources()[0]
+    with Cluster(1, options=["--cache-size", "8mb"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        client = Client(node.address)
+        client.call("XGROUP", "CREATE", "stream", "group", 0, "MKSTREAM")
+        for first in range(0, 1000, 50):  # 32 MB of strings, 16 MB in each of the others
+            pairs = [(i, os.urandom(16000)) for i in range(first, first + 50)]
+            client.call("MSET", *(word for i, each in pairs for word in (i, each, -i - 1, each)))
+            client.call("RPUSH", "list", *(each for _, each in pairs))
+            client.call("HSET", "hash", *(word for pair in pairs for word in pair))
+            for i, each in pairs:
+                client.call("XADD", "stream", i + 1, "f", each)
+        assert node.terminate() == 0
+        node.start()
+        cluster.wait_writable()
+        before = resident_mb(node)
+        assert node.call("SAVE") == b"OK"
+        grown = resident_mb(node, "VmHWM") - before
+        assert grown < 25, "%d MB more" % grown
+        with Source(program, "--dir", node.home, "--dbfilename", "dump.rdb") as loaded:
+            while b"loading:1" in loaded.client.call("INFO", "persistence"):
+                time.sleep(0.05)
+            is_same = contents(Client(node.address)) == contents(loaded.client)
+            assert is_same
+
+
 def redis_cli_copies_the_data_as_a_file() -> None:
     program, cli = sources()[0], shutil.which("redis-cli")
     if cli is None:
@@ -362,4 +391,5 @@ def users_of_an_acl_file_arrive() -> None:
 TESTS = [a_dump_file_arrives_whole_and_again_changes_nothing, an_append_only_directory_arrives,
          a_server_that_runs_is_followed_until_the_cut_over, a_server_that_forbids_psync_is_scanned,
          damaged_files_are_named_before_a_key_is_sent, a_saved_file_is_loaded_by_redis,
+         a_save_holds_neither_all_keys_nor_a_large_one_in_memory,
          redis_cli_copies_the_data_as_a_file, a_file_that_redis_left_is_kept, users_of_an_acl_file_arrive]

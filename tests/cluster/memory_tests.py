@@ -25,14 +25,14 @@ ANSWER_SECONDS = 3 * QUORUM_WAIT + 8  # unread, then admitted; a second copy of 
 BOUND_MB = 64 + 128 + 256 + 2 * (VALUE_BYTES >> 20) + 64
 
 
-def resident_mb(node):
+def resident_mb(node, field="VmRSS"):
     if is_sanitized():
         raise Skipped("a sanitizer's own memory would count as the server's")
     with open("/proc/%d/status" % server_pid(node)) as f:
         for line in f:
-            if line.startswith("VmRSS:"):
+            if line.startswith(field + ":"):
                 return int(line.split()[1]) / 1024
-    raise AssertionError("no VmRSS")
+    raise AssertionError("no " + field)
 
 
 def server_pid(node):
