@@ -17,9 +17,8 @@
 
 /* Of each element; # stands for its number, * for its value. */
 static const char *const KINDS[][2] = {
-    {"rpush k *"},      {"sadd k *"},
-    {"zadd k # *"},     {"hset k # *"},
-    {"xadd k # f *"},   {"hset k # *", "hpexpire k 100000 fields 1 #"},
+    {"rpush k *"},   {"sadd k *"},     {"zadd k # *"},
+    {"hset k # *"},  {"xadd k # f *"}, {"hset k # *", "hpexpire k 100000 fields 1 #"},
     {"arset k # *"},
 };
 
