@@ -15,7 +15,7 @@
 #include "base/siphash.h"
 #include "command/args.h"
 #include "command/glob.h"
-#include "command/rdb.h"
+#include "command/rdb_parts.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/table.h"
@@ -152,7 +152,7 @@ static void debug_digest(struct exec *x)
         keyspace_walk(x->keyspace, &cursor, db, 0);
         while (key_cursor_next(&cursor, &name, &position, &type)) {
             struct object o;
-            if (object_open(x->keyspace, db, name, &o)) {
+            if (object_open_walked(&cursor, name, &o)) {
                 const struct digest one = digest_key(&o, db, true);
                 digest_xor(&all, &one);
             }
@@ -177,14 +177,28 @@ static void debug_digest_value(struct exec *x)
     }
 }
 
+struct counted {
+    struct buf bytes;
+    size_t size;
+};
+
+static bool count_bytes(void *context)
+{
+    struct counted *c = context;
+    c->size += c->bytes.size;
+    buf_reset(&c->bytes);
+    return true;
+}
+
 /* What DUMP would give, without its type and footer. */
 static size_t serialized_length(const struct exec *x, struct object *o)
 {
-    struct buf payload = {0};
-    rdb_write(o, x->settings, x->level >= RDB_LEVEL_TIMED, &payload);
-    const size_t length = payload.size - 1 - RDB_FOOTER_SIZE;
-    buf_clear(&payload);
-    return length;
+    struct counted c = {.size = 0};
+    rdb_put_object(o, x->settings, x->level >= RDB_LEVEL_TIMED,
+                   &(struct rdb_target){&c.bytes, BYTES_NONE, count_bytes, &c});
+    count_bytes(&c);
+    buf_clear(&c.bytes);
+    return c.size - 2; /* the type, and the length of the empty key */
 }
 
 /* DEBUG OBJECT key: there is no address, and no clock of LRU. As in Redis a key that is

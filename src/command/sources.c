@@ -69,13 +69,19 @@ bool sources_are_long(struct exec *x, const struct sources *s, enum combination 
                       uint64_t limit)
 {
     const uint64_t walked = MIN(sources_result_max(s, combination), limit > 0 ? limit : UINT64_MAX);
-    return long_read_takes_lookups(x, combination == UNION ? walked : walked * s->count, 0);
+    const uint64_t rows = combination == UNION ? walked : walked * s->count;
+    uint64_t members = 0, bytes = 0;
+    for (uint32_t i = 0; i < s->count; i++) {
+        members += s->at[i].object.count;
+        bytes += s->at[i].object.size_bytes;
+    }
+    return long_read_takes_lookups(x, rows, bytes / MAX(members, 1) * rows);
 }
 
 bool source_has(struct source *s, struct bytes member)
 {
     struct bytes value;
-    return object_get(&s->object, SPACE_MEMBER, member, &value);
+    return object_glance(&s->object, SPACE_MEMBER, member, &value);
 }
 
 bool sources_any_has(struct sources *s, uint32_t from, struct bytes member)

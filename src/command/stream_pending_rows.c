@@ -71,7 +71,7 @@ bool pending_find(struct object *o, const struct stream_group *g, struct stream_
 {
     uint8_t key[NUMBERED_ID_MAX];
     struct bytes value;
-    if (!object_get(o, SPACE_PENDING, numbered_id(key, g->number, id), &value))
+    if (!object_glance(o, SPACE_PENDING, numbered_id(key, g->number, id), &value))
         return false;
     p->id = id;
     pending_decode(value, p);

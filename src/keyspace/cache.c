@@ -16,6 +16,7 @@
 #define LAPS_MAX 15         /* row.laps */
 #define SMALL_ROW_BYTES 256 /* key and value */
 #define LARGE_ROW_BYTES 768
+#define GLANCED_BYTES_MAX ((size_t)4 << 20)      /* above the size of the cache */
 #define EVICT_PER_TURN_MAX (16 * EVICT_PER_TURN) /* when memory runs away */
 
 static void set_epoch(struct row *row, uint64_t epoch)
@@ -226,6 +227,18 @@ bool cache_get(struct cache *c, struct bytes key, struct bytes *value)
     }
     *value = bytes_of(row_value(row), row->value_size);
     return true;
+}
+
+bool cache_glance(struct cache *c, struct bytes key, struct bytes *value)
+{
+    if (c->bytes <= c->size_bytes + GLANCED_BYTES_MAX)
+        return cache_get(c, key, value);
+    const uint32_t hash = table_hash(key);
+    if (row_find(c, key, hash) != NULL)
+        return cache_get(c, key, value);
+    const bool is_there = store_counts(c, key, hash) && cache_read_store(c, key, hash);
+    *value = is_there ? buf_bytes(&c->loaded) : BYTES_NONE;
+    return is_there;
 }
 
 uint32_t cache_ask(const struct cache *c, struct bytes key)

@@ -52,6 +52,9 @@ void cache_resize(struct cache *c, size_t size_bytes);
 /* The row's bytes, or false when there is none. Borrowed until this row changes or until the next
  * cache_turn(), whichever is first. */
 bool cache_get(struct cache *c, struct bytes key, struct bytes *value);
+/* The same, borrowed until the next call on the cache. No row leaves within a turn, so once the
+ * cache is well above its size, one that comes from the store is not kept. */
+bool cache_glance(struct cache *c, struct bytes key, struct bytes *value);
 
 /* For several rows that are about to be looked for, so that the memory brings them side by side
  * (table.h): cache_ask() of each, then cache_ask_rows() of what it returned. Hints: they read

@@ -206,7 +206,7 @@ struct key_cursor {
     struct keyspace *keyspace;
     uint32_t db;
     struct cache_cursor rows;
-    bool keeps_rows; /* may be set where the store does not change: object_open() need not read */
+    struct bytes row; /* of the key that was given last */
 };
 /* All keys of db that are not due, by (pos, name), from position from on. */
 void keyspace_walk(struct keyspace *k, struct key_cursor *cursor, uint32_t db, uint64_t from);

@@ -144,15 +144,30 @@ bool object_open(struct keyspace *k, uint32_t db, struct bytes name, struct obje
     return is_there;
 }
 
-bool object_open_due(struct keyspace *k, uint32_t db, struct bytes name, struct object *o)
+static void begin(struct keyspace *k, uint32_t db, struct bytes name, struct object *o)
 {
     o->keyspace = k;
     o->row_key_large = NULL;
     o->scratch = o->text = (struct buf){0};
     o->packed_max_bytes = OBJECT_PACKED_BYTES;
     set_name(o, db, name);
+}
 
+bool object_open_walked(const struct key_cursor *cursor, struct bytes name, struct object *o)
+{
+    struct keyspace *k = cursor->keyspace;
+    uint32_t left = 0;
+    if (!k->is_reading) /* an entry may change the row */
+        return object_open(k, cursor->db, name, o);
+    begin(k, cursor->db, name, o);
+    load(o, cursor->row);
+    return !deadline_is_due(k, object_earliest(o)) || open_hash_with_due(o, &left);
+}
+
+bool object_open_due(struct keyspace *k, uint32_t db, struct bytes name, struct object *o)
+{
     struct bytes row;
+    begin(k, db, name, o);
     if (!cache_get(k->cache, row_key_of(o), &row)) {
         become_absent(o);
         return false;

@@ -95,6 +95,9 @@ struct object {
  * and the fields of a hash that are due, told by keyspace_take_expired() (expire.h); a reader does
  * not see them. Close every opened object, found or not. */
 bool object_open(struct keyspace *k, uint32_t db, struct bytes name, struct object *o);
+/* The same of the key that the cursor just gave, to be closed before its next step. For a reader
+ * the row is not read again, and not kept. */
+bool object_open_walked(const struct key_cursor *cursor, struct bytes name, struct object *o);
 
 /* Opens a key that memory has and whose elements or chunks are rows; false: it is no such, and
  * nothing is to be ended. Until the end, object_get() and object_string_range() do not read the
@@ -161,6 +164,9 @@ void object_write_string(struct object *o, size_t offset, struct bytes value);
  * Fields may have deadlines: a put keeps a field's, a del takes it along. SPACE_DEADLINE and
  * SPACE_DUE are not for commands. */
 bool object_get(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
+/* For one of any number of look-ups, as cache_glance(): value is borrowed until the next call on
+ * any object. Not for a hash's fields. */
+bool object_glance(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
 /* true = the subkey is new; object_put_new(): it is known to be new, nobody looks */
 bool object_put(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
 void object_put_new(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);

@@ -42,7 +42,7 @@ static void make_timed(struct object *o)
 uint64_t object_field_deadline(struct object *o, struct bytes field)
 {
     struct bytes value;
-    if (!object_is_timed(o) || !object_get(o, SPACE_DEADLINE, field, &value))
+    if (!object_is_timed(o) || !object_glance(o, SPACE_DEADLINE, field, &value))
         return 0;
     CHECK(value.size == DEADLINE_SIZE);
     return get_be64(value.data);

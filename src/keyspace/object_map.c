@@ -24,6 +24,14 @@ bool object_get(struct object *o, uint8_t space, struct bytes subkey, struct byt
     return false;
 }
 
+bool object_glance(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value)
+{
+    CHECK(space != SPACE_FIELD);
+    o->keyspace->touched++;
+    return object_is_packed(o) ? packed_get(o, space, subkey, value)
+                               : rows_glance(o, space, subkey, value);
+}
+
 /* What lies in the image is copied before the image changes. */
 static void save_from_change(struct object *o, struct bytes *subkey, struct bytes *value)
 {

@@ -203,6 +203,16 @@ bool rows_get(struct object *o, uint8_t space, struct bytes subkey, struct bytes
     return item_get(o->keyspace, row_key(o, space, subkey), value);
 }
 
+bool item_glance(struct keyspace *k, struct bytes key, struct bytes *value)
+{
+    return k->probe == NULL ? cache_glance(k->cache, key, value) : item_get(k, key, value);
+}
+
+bool rows_glance(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value)
+{
+    return item_glance(o->keyspace, row_key(o, space, subkey), value);
+}
+
 /* The space in which (value, subkey) follows a row of space; 0: none does. */
 static uint8_t following(const struct object *o, uint8_t space)
 {

@@ -103,6 +103,8 @@ bool packed_cursor_next(struct object_cursor *cursor, struct bytes *subkey, stru
 /* By the key of the row; minds a probe. */
 bool item_get(struct keyspace *k, struct bytes key, struct bytes *value);
 bool rows_get(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
+bool item_glance(struct keyspace *k, struct bytes key, struct bytes *value); /* cache_glance() */
+bool rows_glance(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
 void rows_ask(struct object *o, uint8_t space, struct bytes subkey);
 bool rows_put(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
 void rows_put_new(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);

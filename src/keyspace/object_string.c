@@ -19,12 +19,12 @@ static struct bytes chunk_key(const struct object *o, size_t chunk, uint8_t key[
     return bytes_of(key, CHUNK_KEY_SIZE);
 }
 
-/* What is stored of a chunk: its beginning. */
+/* What is stored of a chunk: its beginning. Borrowed until the next call on the cache. */
 static struct bytes chunk_get(const struct object *o, size_t chunk)
 {
     uint8_t key[CHUNK_KEY_SIZE];
     struct bytes value;
-    item_get(o->keyspace, chunk_key(o, chunk, key), &value);
+    item_glance(o->keyspace, chunk_key(o, chunk, key), &value);
     return value;
 }
 

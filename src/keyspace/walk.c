@@ -20,7 +20,6 @@ void keyspace_walk(struct keyspace *k, struct key_cursor *cursor, uint32_t db, u
     put_be32(upper + 1, number + 1);
     cursor->keyspace = k;
     cursor->db = db;
-    cursor->keeps_rows = false;
     cache_cursor_open(k->cache, &cursor->rows, bytes_of(lower, sizeof(lower)),
                       bytes_of(upper, sizeof(upper)), FORWARD);
 }
@@ -49,14 +48,11 @@ bool key_cursor_next(struct key_cursor *cursor, struct bytes *name, uint64_t *po
         *name = bytes_from(key, META_KEY_NAME);
         *position = meta_key_position(key);
         *type = m.type;
-        if (deadline_is_due(cursor->keyspace, m.deadline)) {
+        cursor->row = value;
+        if (deadline_is_due(cursor->keyspace, m.deadline))
             keyspace_note_due(cursor->keyspace, meta_key_db(key), *name, m.deadline);
-        } else if (!is_empty_by_now(cursor, &m, *name)) {
-            struct cache *cache = cursor->keyspace->cache;
-            if (cursor->keeps_rows)
-                cache_take(cache, key, &value, cache_store_version(cache));
+        else if (!is_empty_by_now(cursor, &m, *name))
             return true;
-        }
     }
     return false;
 }

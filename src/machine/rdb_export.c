@@ -89,10 +89,10 @@ static void put_libraries(struct export *x)
     rdb_export_each_library(x->k, put_library, &x->out);
 }
 
-static void put_key(struct export *x, uint32_t db, struct bytes name)
+static void put_key(struct export *x, const struct key_cursor *cursor, struct bytes name)
 {
     struct object o;
-    if (object_open(x->k, db, name, &o)) {
+    if (object_open_walked(cursor, name, &o)) {
         if (o.deadline > 0) {
             buf_append_u8(&x->out, RDB_OPCODE_EXPIRE_MS);
             buf_append_le64(&x->out, o.deadline);
@@ -117,10 +117,9 @@ static bool put_database(struct export *x, uint32_t db)
     rdb_put_length(&x->out, keyspace_size(x->k, db));
     rdb_put_length(&x->out, keyspace_expires(x->k, db));
     keyspace_walk(x->k, &cursor, db, 0);
-    cursor.keeps_rows = true;
     while (drain(x) && key_cursor_next(&cursor, &name, &position, &type)) {
-        put_key(x, db, name);
-        cache_turn(keyspace_cache(x->k)); /* until then it keeps each row that was read */
+        put_key(x, &cursor, name);
+        cache_turn(keyspace_cache(x->k)); /* until then it keeps the rows that were looked up */
     }
     key_cursor_close(&cursor);
     return !x->is_stopped;

@@ -18,8 +18,7 @@ struct rdb_sink {
 };
 
 /* False: the sink said so. *keys: how many were written. k's cache gets turns: nobody else may use
- * it. Memory does not grow with the number of keys or elements, but a string is held whole, and so
- * are the deadlines of one hash's fields and what is pending in one stream. */
+ * it. Memory does not grow with the number of keys or elements, but a string is held whole. */
 bool rdb_export(struct keyspace *k, const struct rdb_sink *sink, uint64_t *keys);
 
 /* The same without keys: the libraries of functions. */

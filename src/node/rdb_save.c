@@ -15,7 +15,7 @@
 
 #define RDB_SAVE_ID_BIT ((uint64_t)1 << 62) /* its checkpoints are not those of others */
 #define RDB_SAVE_FLUSH_US UINT64_C(30000000)
-#define RDB_SAVE_CACHE_BYTES ((size_t)1 << 20) /* one of 0 would not take what a walk has read */
+#define RDB_SAVE_CACHE_BYTES ((size_t)1 << 20)
 #define CANCELLED "the save was cancelled"
 
 /* --- in the workers --------------------------------------------------------------------------- */

@@ -224,6 +224,37 @@ def a_flush_that_never_ends_is_said_to_clients_after_a_while():
     with_bad_disks(scenario, options=("--cache-size", "8mb", "--quorum-wait-ms", str(QUORUM_WAIT * 1000)))
 
 
+def a_short_answer_about_large_objects_takes_little_memory():
+    members, size = 3000, 16000
+    with Cluster(1, options=["--cache-size", "8mb", "--enable-debug-command", "yes"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        client, bits = Client(node.address), 0
+        for _ in range(members // 100):  # 48 MB in each
+            values = [os.urandom(size) for _ in range(100)]
+            client.call("SADD", "one", *values)
+            client.call("SADD", "other", *values)
+            client.call("APPEND", "string", b"".join(values))
+            bits += int.from_bytes(b"".join(values), "big").bit_count()
+        digest = client.call("DEBUG", "DIGEST-VALUE", "one")
+        dumped = 2 + members * (2 + size)  # each length takes two bytes
+        for command, is_right in [(["SINTERCARD", 2, "one", "other"], lambda reply: reply == members),
+                                  (["ZDIFF", 2, "one", "other"], lambda reply: reply == []),
+                                  (["BITCOUNT", "string"], lambda reply: reply == bits),
+                                  (["DEBUG", "DIGEST-VALUE", "other"], lambda reply: reply == digest),
+                                  (["DEBUG", "OBJECT", "one"], lambda reply: b"serializedlength:%d " % dumped in reply)]:
+            assert node.terminate() == 0
+            node.start()
+            cluster.wait_writable()
+            before = resident_mb(node)
+            with open("/proc/%d/clear_refs" % server_pid(node), "w") as f:
+                f.write("5")  # forgets the peak of the start
+            reply = node.call(*command)
+            grown = resident_mb(node, "VmHWM") - before
+            assert is_right(reply), (command, reply)
+            assert grown < 30, "%s: %d MB more" % (command, grown)
+
+
 def the_allocator_tells_what_it_holds():
     if is_sanitized():
         raise Skipped("a sanitizer has an allocator of its own")
@@ -278,6 +309,7 @@ def a_node_that_the_system_kills_for_its_memory_comes_back():
 
 TESTS = [
     the_allocator_tells_what_it_holds,
+    a_short_answer_about_large_objects_takes_little_memory,
     much_offered_without_a_majority_takes_bounded_memory_and_time,
     clients_that_do_not_read_their_replies_take_bounded_memory,
     clients_that_stop_in_the_middle_of_large_requests_hold_nobody_up_for_long,

@@ -927,6 +927,37 @@ static void an_absent_row_is_kept_when_it_is_asked_for_again(void **state)
     kv_mem_disk_free(disk);
 }
 
+/* Within one turn, at 20 times the size of the cache; changes that are not flushed count. */
+static void glances_keep_a_bounded_part_of_what_they_see(void **state)
+{
+    (void)state;
+    enum { ROWS = 5000, VALUE_BYTES = 4000 };
+    struct kv_mem_disk *disk = kv_mem_disk_new(1);
+    struct kv *kv = store_new(disk);
+    struct cache *c = cache_new(kv, STAYING_CACHE_BYTES);
+    for (int i = 0; i < ROWS; i++)
+        put_numbered(c, 'S', i, VALUE_BYTES + (size_t)i % 7);
+    flush(c, kv);
+    cache_reset(c, kv);
+    cache_del(c, BYTES("S00004000"));
+    cache_del_range(c, BYTES("S00004001"), BYTES("S00004100"));
+    put_numbered(c, 'S', 4050, VALUE_BYTES + 4050 % 7);
+    for (int i = 0; i <= ROWS; i++) {
+        const bool is_there = i < 4000 || i == 4050 || (i >= 4100 && i < ROWS);
+        struct bytes value;
+        char key[16];
+        snprintf(key, sizeof(key), "S%08d", i);
+        assert_int_equal(cache_glance(c, bytes_from_string(key), &value), is_there);
+        assert_int_equal(value.size, is_there ? VALUE_BYTES + i % 7 : 0);
+    }
+    struct cache_stats stats;
+    cache_stats(c, &stats);
+    assert_in_range(stats.bytes, STAYING_CACHE_BYTES, 6 * STAYING_CACHE_BYTES);
+    cache_free(c);
+    kv_close(kv);
+    kv_mem_disk_free(disk);
+}
+
 /* By a node that starts, in slices; then only what was evicted costs a look-up there. */
 static void a_store_that_fits_is_read_at_the_start_and_asked_no_more(void **state)
 {
@@ -979,6 +1010,7 @@ int main(void)
         cmocka_unit_test(rows_that_were_used_often_outlast_those_used_once),
         cmocka_unit_test(a_store_that_fits_is_read_at_the_start_and_asked_no_more),
         cmocka_unit_test(an_absent_row_is_kept_when_it_is_asked_for_again),
+        cmocka_unit_test(glances_keep_a_bounded_part_of_what_they_see),
         cmocka_unit_test(a_small_walk_asks_the_store_once_after_each_flush),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
