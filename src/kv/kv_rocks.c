@@ -15,6 +15,7 @@
 #endif
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +27,7 @@
 #include "kv/kv_rocks_internal.h"
 #include "kv/kv_rocks_options.h"
 
+#define READ_BACK_BYTES ((off_t)128 << 10) /* Linux cuts one hint to the device's readahead */
 #define INGEST_DIR "ingest"
 #define TRASH_DIR INGEST_DIR "/trash" /* there every release sweeps it */
 #define WAIT_FOR_ROOM_NS 100000000
@@ -545,6 +547,20 @@ static enum status write_rows(struct kv_rocks *k, const struct kv_ingest *ingest
     return file_end(k, file, text, e);
 }
 
+/* RocksDB's writer drops its file from the page cache, and the C interface cannot forbid that. But
+ * these are the newest rows: look-ups would wait for them block by block, and the next compaction
+ * reads them in any case. A hint only; nobody waits for the reads. */
+static void read_back(const char *path)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    const off_t size = lseek(fd, 0, SEEK_END);
+    for (off_t at = 0; at < size; at += READ_BACK_BYTES)
+        posix_fadvise(fd, at, READ_BACK_BYTES, POSIX_FADV_WILLNEED);
+    close(fd);
+}
+
 static enum status take_in(struct kv_rocks *k, const char *const *files, size_t count,
                            struct error *e)
 {
@@ -601,6 +617,8 @@ static enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, s
         status = write_rows(k, ingest, rows, &any_rows, e);
     if (any_rows)
         files[count++] = rows;
+    if (status == STATUS_OK && any_rows)
+        read_back(rows);
     if (status == STATUS_OK && count > 0)
         status = take_in(k, files, count, e);
     if (status == STATUS_OK)

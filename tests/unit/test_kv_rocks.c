@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -360,6 +361,13 @@ static bool next_row(void *context, struct kv_row *row)
     return true;
 }
 
+static bool next_noisy_row(void *context, struct kv_row *row)
+{
+    struct many_rows *rows = context;
+    prng_secret(rows->value, sizeof(rows->value)); /* nothing that could be compressed */
+    return next_row(context, row);
+}
+
 static void a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered(void **state)
 {
     (void)state;
@@ -401,6 +409,46 @@ static void a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered(void 
     place_close(&place);
 }
 
+static size_t pages_absent(void *file, size_t size)
+{
+    const size_t count = (size - 1) / (size_t)sysconf(_SC_PAGESIZE) + 1;
+    unsigned char *pages = xmalloc(count);
+    size_t absent = 0;
+    assert_int_equal(mincore(file, size, pages), 0);
+    for (size_t i = 0; i < count; i++)
+        absent += !(pages[i] & 1);
+    free(pages);
+    return absent;
+}
+
+static void an_ingested_file_is_in_the_page_cache(void **state)
+{
+    (void)state;
+    struct place place;
+    place_open(&place, PLACE_REAL, 1);
+    struct kv *kv;
+    const struct kv_options options = {.path = place_path(&place, "db"),
+                                       .create_if_missing = true};
+    MUST(kv_open(place.disk, &options, &kv, error));
+    struct many_rows rows = {.count = 30000};
+    const struct kv_ingest ingest = {next_noisy_row, &rows, NULL, 0};
+    MUST(kv_ingest(kv, &ingest, error));
+    char path[DISK_PATH_MAX];
+    uint64_t size;
+    assert_true(find_file(&place, options.path, ".sst", path, &size));
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    void *file = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0);
+    assert_true(file != MAP_FAILED);
+    const size_t few = size / (size_t)sysconf(_SC_PAGESIZE) / 10; /* the system may take some */
+    for (int i = 0; i < 2000 && pages_absent(file, size) > few; i++)
+        poll(NULL, 0, 10);
+    assert_in_range(pages_absent(file, size), 0, few);
+    munmap(file, size);
+    close(fd);
+    kv_close(kv);
+    place_close(&place);
+}
+
 /* ---- disk space ---- */
 
 /* A file that RocksDB has done with but was kept from removing, as one that a read held while the
@@ -430,13 +478,6 @@ static void dead_files_of_the_state_go_with_the_next_ingest(void **state)
     kv_close(kv);
     free(rows);
     place_close(&place);
-}
-
-static bool next_noisy_row(void *context, struct kv_row *row)
-{
-    struct many_rows *rows = context;
-    prng_secret(rows->value, sizeof(rows->value)); /* nothing that could be compressed */
-    return next_row(context, row);
 }
 
 static void assert_rows(struct kv *kv, const uint64_t *numbers, size_t count, enum status want)
@@ -824,6 +865,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_flipped_byte_anywhere_in_the_wal_is_damage),
         cmocka_unit_test(a_lost_file_is_damage),
         cmocka_unit_test(a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered),
+        cmocka_unit_test(an_ingested_file_is_in_the_page_cache),
         cmocka_unit_test(dead_files_of_the_state_go_with_the_next_ingest),
         cmocka_unit_test(a_deleted_range_gives_its_files_back_and_no_row_comes_back),
         cmocka_unit_test(files_are_not_given_back_under_a_brief_snapshot),
