@@ -110,7 +110,7 @@ uint32_t consensus_level(const struct consensus *c);
  * Else it may be told with whatever comes next. */
 bool consensus_awaits_disk(const struct consensus *c);
 /* Whether others would hardly notice if the next turn came only after the newest write of the log:
- * of late they have wanted nothing but writes of this node, and all those came from one origin. */
+ * of late they have wanted nothing but writes of this node, in small batches of one origin. */
 #define CONSENSUS_LATELY_US 20000
 bool consensus_only_writes(const struct consensus *c);
 /* This node is the cluster: no other member, not even a learner. */

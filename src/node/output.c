@@ -17,6 +17,7 @@
 #include "node/lease.h"
 
 #define FLUSHES_PER_TURN 8
+#define FEW_REQUESTS 32    /* in a batch; up to here a sync in place gains (D22) */
 #define LEASE_DRIFT 16     /* a 16th of the lease is given to clocks that run unequally */
 
 /* --- entries of the core's own ---------------------------------------------------------------- */
@@ -127,13 +128,14 @@ static void write_free(struct pending_write *w)
     free(w);
 }
 
-/* Clients of several nodes do not wait in step: one's sync would hold up the other's batch. */
-static void note_origin(struct consensus *c, const struct log_entry *entry)
+/* Clients of several nodes do not wait in step, and neither do many of one: a sync would hold up
+ * the next batch. */
+static void note_batch(struct consensus *c, const struct log_entry *entry)
 {
     struct entry_head head;
     if (entry->kind != RAFT_DATA || !entry_peek(entry->payload, &head))
         return;
-    if (head.origin != c->last_origin)
+    if (head.origin != c->last_origin || head.count > FEW_REQUESTS)
         c->asked_us = c->now_us;
     c->last_origin = head.origin;
 }
@@ -152,7 +154,7 @@ static void write_entries(struct consensus *c, struct pending_write *w,
         w->entries[i] = (struct log_entry){entry->term, entry->kind, cached_payload(entry)};
         w->job.bytes += w->entries[i].payload.size;
         config_count += entry->kind == RAFT_CONFIG;
-        note_origin(c, &w->entries[i]);
+        note_batch(c, &w->entries[i]);
     }
     w->configs = xcalloc(config_count + 1, sizeof(*w->configs));
     for (size_t i = 0; i < w->count; i++)

@@ -48,6 +48,14 @@ def only_who_has_nothing_but_writes_syncs_in_place() -> None:
             counts = syncs_in_place(cluster, other, (leader, "INCR n"))
             assert counts[0] < 50, (other[1], counts)  # a few after a pause of this machine
         assert leader.call("GET", "n") == b"3500"
+
+        client, before = Client(leader.address), [in_place(node) for node in cluster.nodes]
+        time.sleep(QUIET_SECONDS)
+        for batch in range(200):
+            client.socket.sendall(b"*2\r\n$4\r\nINCR\r\n$4\r\nmany\r\n" * 100)
+            assert [client.receive() for _ in range(100)][-1] == 100 * (batch + 1)
+        counts = [in_place(node) - count for node, count in zip(cluster.nodes, before)]
+        assert max(counts) < 50, counts
     with_bad_disks(scenario)
 
 
