@@ -368,15 +368,19 @@ static bool next_noisy_row(void *context, struct kv_row *row)
     return next_row(context, row);
 }
 
+static enum status open_state(const struct place *place, struct kv **kv, struct error *e)
+{
+    const struct kv_options options = {.path = place_path(place, "db"), .create_if_missing = true};
+    return kv_open(place->disk, &options, kv, e);
+}
+
 static void a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered(void **state)
 {
     (void)state;
     struct place place;
     place_open(&place, PLACE_REAL, 1);
     struct kv *kv;
-    const struct kv_options options = {.path = place_path(&place, "db"),
-                                       .create_if_missing = true};
-    MUST(kv_open(place.disk, &options, &kv, error));
+    MUST(open_state(&place, &kv, error));
     struct many_rows *rows = xcalloc(1, sizeof(*rows));
     rows->count = 1000;
     prng_secret(rows->value, sizeof(rows->value));
@@ -387,9 +391,9 @@ static void a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered(void 
 
     char path[DISK_PATH_MAX];
     uint64_t size;
-    assert_true(find_file(&place, options.path, ".sst", path, &size));
+    assert_true(find_file(&place, place_path(&place, "db"), ".sst", path, &size));
     flip(&place, path, 100); /* in the first block */
-    MUST(kv_open(place.disk, &options, &kv, error));
+    MUST(open_state(&place, &kv, error));
     struct buf value = {0};
     struct error e;
     assert_int_equal(kv_get(kv, BYTES("row 000000000"), &value, &e), STATUS_CORRUPT);
@@ -404,7 +408,7 @@ static void a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered(void 
                      STATUS_CORRUPT);
     buf_clear(&value);
     kv_close(kv);
-    assert_int_equal(kv_open(place.disk, &options, &kv, &e), STATUS_CORRUPT);
+    assert_int_equal(open_state(&place, &kv, &e), STATUS_CORRUPT);
     assert_non_null(strstr(e.text, "damaged"));
     place_close(&place);
 }
@@ -427,15 +431,13 @@ static void an_ingested_file_is_in_the_page_cache(void **state)
     struct place place;
     place_open(&place, PLACE_REAL, 1);
     struct kv *kv;
-    const struct kv_options options = {.path = place_path(&place, "db"),
-                                       .create_if_missing = true};
-    MUST(kv_open(place.disk, &options, &kv, error));
+    MUST(open_state(&place, &kv, error));
     struct many_rows rows = {.count = 30000};
     const struct kv_ingest ingest = {next_noisy_row, &rows, NULL, 0};
     MUST(kv_ingest(kv, &ingest, error));
     char path[DISK_PATH_MAX];
     uint64_t size;
-    assert_true(find_file(&place, options.path, ".sst", path, &size));
+    assert_true(find_file(&place, place_path(&place, "db"), ".sst", path, &size));
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     void *file = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0);
     assert_true(file != MAP_FAILED);
@@ -459,9 +461,7 @@ static void dead_files_of_the_state_go_with_the_next_ingest(void **state)
     struct place place;
     place_open(&place, PLACE_REAL, 1);
     struct kv *kv;
-    const struct kv_options options = {.path = place_path(&place, "db"),
-                                       .create_if_missing = true};
-    MUST(kv_open(place.disk, &options, &kv, error));
+    MUST(open_state(&place, &kv, error));
     char dead[DISK_PATH_MAX];
     snprintf(dead, sizeof(dead), "%s/000001.sst", place_path(&place, "db"));
     FILE *f = fopen(dead, "we");
@@ -507,9 +507,7 @@ static void give_a_range_back(enum kv_pace pace)
     struct place place;
     struct kv *kv;
     place_open(&place, PLACE_REAL, 1);
-    const struct kv_options options = {.path = place_path(&place, "db"),
-                                       .create_if_missing = true};
-    MUST(kv_open(place.disk, &options, &kv, error));
+    MUST(open_state(&place, &kv, error));
     struct many_rows *rows = xcalloc(1, sizeof(*rows));
     while (rows->next < 30000) {
         rows->count += 10000;
@@ -533,7 +531,7 @@ static void give_a_range_back(enum kv_pace pace)
         assert_rows(kv, there, ARRAY_COUNT(there), STATUS_OK);
         assert_rows(kv, gone, ARRAY_COUNT(gone), STATUS_NOT_FOUND);
         kv_close(kv);
-        MUST(kv_open(place.disk, &options, &kv, error));
+        MUST(open_state(&place, &kv, error));
     }
     kv_close(kv);
     free(rows);
@@ -564,9 +562,7 @@ static void files_are_not_given_back_under_a_brief_snapshot(void **state)
     pthread_t giver;
     void *result;
     place_open(&place, PLACE_REAL, 1);
-    const struct kv_options options = {.path = place_path(&place, "db"),
-                                       .create_if_missing = true};
-    MUST(kv_open(place.disk, &options, &kv, error));
+    MUST(open_state(&place, &kv, error));
     struct many_rows *rows = xcalloc(1, sizeof(*rows));
     rows->count = 10000;
     MUST(kv_ingest(kv, &(struct kv_ingest){next_noisy_row, rows, NULL, 0}, error));
