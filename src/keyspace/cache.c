@@ -12,7 +12,6 @@
 #define SWEEP_PER_TURN 128  /* for void rows alone, */
 #define GONE_SHARE 4        /* this part of the table's rows is deleted: the hand takes them out */
 #define MERGE_PER_TURN 128  /* or given back, when most of the rows have gone */
-#define HAND_AHEAD 3        /* buckets whose rows the memory brings meanwhile */
 #define LAPS_MAX 15         /* row.laps */
 #define SMALL_ROW_BYTES 256 /* key and value */
 #define LARGE_ROW_BYTES 768
@@ -548,8 +547,7 @@ static bool is_overfull(const struct cache *c)
 static void evict_bucket(struct cache *c, bool is_short)
 {
     const bool is_sweeping = sweeps_gone_rows(c), is_hurried = is_overfull(c);
-    if (c->hand + HAND_AHEAD < table_bucket_count(&c->table))
-        table_ask_bucket(&c->table, c->hand + HAND_AHEAD);
+    table_ask_ahead(&c->table, c->hand);
     for (size_t place = table_bucket_size(&c->table, c->hand); place-- > 0;) {
         struct row *row = row_of(table_at(&c->table, c->hand, place));
         const bool is_gone = is_sweeping && row->is_absent && !cache_is_image(row);

@@ -10,6 +10,7 @@
 #define FIRST_BUCKETS ((size_t)8)
 #define SEGMENT_BUCKETS ((size_t)4096) /* the first segment is smaller while the table is */
 #define HASH_KEPT_FROM 9 /* the lowest of the hash's bits in a slot */
+#define WALK_AHEAD ((size_t)4) /* buckets whose items the memory brings meanwhile */
 #define EACH_BYTE UINT64_C(0x0101010101010101)
 #define TAG_ENDS UINT64_C(0x0080808080808080) /* the highest bit of each tag */
 
@@ -180,13 +181,6 @@ struct table_node *table_guess(const struct table *t, uint32_t hash)
     return n;
 }
 
-void table_ask_bucket(const struct table *t, size_t bucket)
-{
-    const struct table_bucket *b = bucket_at(t, bucket);
-    for (size_t i = 0; i < TABLE_SLOTS; i++) /* also a bucket behind it */
-        __builtin_prefetch(table_node(&b->slots[i]));
-}
-
 /* One item of seven lies in a bucket behind a full one, which is a third line to wait for. */
 void table_ask_items(const struct table *t, const uint32_t *hashes, size_t count)
 {
@@ -216,6 +210,19 @@ static size_t size_of(const struct table_bucket *b) /* without more */
     while (size > 0 && b->tags[size - 1] == 0)
         size--;
     return size;
+}
+
+/* Not for free slots: an address that is not mapped costs a walk of the page tables each time. */
+void table_ask_ahead(const struct table *t, size_t bucket)
+{
+    if (bucket + 2 * WALK_AHEAD >= table_bucket_count(t))
+        return;
+    const struct table_bucket *b = bucket_at(t, bucket + 2 * WALK_AHEAD);
+    if (b->is_full)
+        __builtin_prefetch(more_of(b));
+    for (b = bucket_at(t, bucket + WALK_AHEAD); b != NULL; b = more_of(b))
+        for (size_t i = size_of(b); i-- > 0;)
+            __builtin_prefetch(table_node(&b->slots[i]));
 }
 
 static void put_at(struct table_bucket *b, size_t i, uint8_t tag, struct table_slot slot)

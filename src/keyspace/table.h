@@ -91,8 +91,8 @@ void table_set_note(struct table *t, size_t bucket, unsigned note);
 void table_ask(const struct table *t, uint32_t hash);
 #define TABLE_ASK_MAX 256
 void table_ask_items(const struct table *t, const uint32_t *hashes, size_t count);
-/* The first lines of its items, before a walk comes to them. */
-void table_ask_bucket(const struct table *t, size_t bucket);
+/* For a walk that is at this bucket: the first lines of items that it comes to soon. */
+void table_ask_ahead(const struct table *t, size_t bucket);
 /* Key and value lie in the next lines: they come together with the first, not after it. */
 static inline void node_ask(const struct table_node *n)
 {
