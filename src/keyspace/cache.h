@@ -48,6 +48,8 @@ void cache_free(struct cache *c);
  * it. */
 void cache_reset(struct cache *c, struct kv *kv);
 void cache_resize(struct cache *c, size_t size_bytes);
+/* The store cannot be read: ends the process with what to do about it. */
+void cache_read_failed(const struct error *e) __attribute__((noreturn));
 
 /* The row's bytes, or false when there is none. Borrowed until this row changes or until the next
  * cache_turn(), whichever is first. */
@@ -131,7 +133,7 @@ struct cache_cursor {
     } image;
     enum direction direction;
     bool inclusive;            /* key itself may be next */
-    bool is_small, is_large, is_last, has_image;
+    bool is_small, is_large, is_last, skips_store, has_image;
     bool below_is_set, below_is_valid, below_is_taken; /* it stands on what was given last */
     uint64_t below_passed;     /* deleted rows in the store on the way to where below stands */
     struct gap_watch gaps;
@@ -155,6 +157,8 @@ void cache_cursor_expect_few(struct cache_cursor *cursor);
 void cache_cursor_expect_many(struct cache_cursor *cursor);
 /* Or: nobody will read what the store has of them again. */
 void cache_cursor_expect_end(struct cache_cursor *cursor);
+/* Or: it gives dirty rows alone. false: the store has no others anyway. */
+bool cache_cursor_skip_store(struct cache_cursor *cursor);
 /* The walk pauses behind about so many rows, deleted ones too: cache_cursor_next() returns false,
  * and is_paused tells that more may lie behind place. For readers: each node pauses elsewhere. */
 void cache_cursor_set_steps(struct cache_cursor *cursor, uint64_t steps_max);

@@ -100,6 +100,13 @@ void cache_cursor_expect_end(struct cache_cursor *cursor)
     cursor->is_last = true;
 }
 
+bool cache_cursor_skip_store(struct cache_cursor *cursor)
+{
+    CHECK(!cursor->below_is_set);
+    cursor->skips_store = true;
+    return !store_has_none(cursor->cache, buf_bytes(&cursor->lower), buf_bytes(&cursor->upper));
+}
+
 void cache_cursor_set_steps(struct cache_cursor *cursor, uint64_t steps_max)
 {
     cursor->steps_max = steps_max;
@@ -404,7 +411,8 @@ static void below_open(struct cache_cursor *cursor)
 static void below_start(struct cache_cursor *cursor)
 {
     cursor->below_is_set = true;
-    if (store_has_none(cursor->cache, buf_bytes(&cursor->lower), buf_bytes(&cursor->upper))) {
+    if (cursor->skips_store ||
+        store_has_none(cursor->cache, buf_bytes(&cursor->lower), buf_bytes(&cursor->upper))) {
         cursor->below_is_valid = false;
         return;
     }
@@ -509,7 +517,7 @@ static inline bool is_worth_a_gap(const struct cache_cursor *cursor, const struc
 static void note_gap(struct cache_cursor *cursor, const struct stretch *s, struct gap_edge end)
 {
     const bool is_open = s->start.key.size == 0 || end.key.size == 0; /* no bound */
-    if (!is_worth_a_gap(cursor, s) || is_open)
+    if (!is_worth_a_gap(cursor, s) || is_open || cursor->skips_store)
         return;
     if (cursor->direction == FORWARD)
         gaps_note(&cursor->cache->gaps, s->start, end);

@@ -228,8 +228,6 @@ struct bytes group_prefix(struct bytes key);
 /* All rows are in their groups afterwards. */
 void level_group_rows(struct level *l);
 
-/* The store cannot be read: ends the process with what to do about it. */
-void cache_read_failed(const struct error *e) __attribute__((noreturn));
 void cache_clean_some(struct cache *c, size_t limit);
 void cache_sweep_gone_rows(struct cache *c);
 

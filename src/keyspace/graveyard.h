@@ -1,16 +1,29 @@
-/* graveyard.h -- rows of deleted objects and flushed databases, removed in slices (D10). */
+/* graveyard.h -- rows of deleted objects and flushed databases, removed in slices (D10).
+ *
+ *     data loop:  graveyard_purge() ... graveyard_survey_begin()       graveyard_survey_end() ...
+ *     any thread:                                      grave_survey_run()
+ *
+ * All of it between entries; invisible to readers, and not part of the digest. */
 
 #ifndef KEYSPACE_GRAVEYARD_H
 #define KEYSPACE_GRAVEYARD_H
 
+#include "keyspace/grave_survey.h"
 #include "keyspace/keyspace.h"
 
 /* Removes up to limit rows of buried objects and databases; returns how many rows were looked at,
- * each reading of the store as several (0: nothing is buried, or it waits for a flush). Between
- * entries; invisible to readers, and not part of the digest. */
+ * each reading of the store as several (0: nothing is buried, or it waits for a survey, a flush or
+ * the end of a view). */
 size_t graveyard_purge(struct keyspace *k, size_t limit);
-/* The purge is within a flushed database, whose keys or deadlines it has to read. */
+/* One at a time, and none across keyspace_reload(). false: none is needed now. */
+bool graveyard_survey_begin(struct keyspace *k, struct grave_survey *s);
+/* Clears it. Ends the process if the store could not be read. */
+void graveyard_survey_end(struct keyspace *k, struct grave_survey *s);
+
+/* The slices are within a flushed database, whose keys or deadlines they read in the store. */
 bool graveyard_walks_database(const struct keyspace *k);
+/* Those are many keys, which a flush would leave to surveys. */
+bool graveyard_wants_flush(const struct keyspace *k);
 uint64_t graveyard_count(struct keyspace *k); /* buried objects, for lazyfree_pending_objects */
 uint64_t graveyard_purged(const struct keyspace *k); /* gone since keyspace_open() */
 

@@ -109,12 +109,10 @@ void keyspace_reload(struct keyspace *k)
     fronts_load(k);
     key_sizes_load(k);
     k->front_is_deadline = false;
-    buf_reset(&k->purge_key);
-    buf_reset(&k->purge_place);
     buf_reset(&k->expired);
     cache_set_fresh_version(k->cache, k->now_counters.next_version);
     access_reset(k->access, k->now / 1000);
-    grave_count_all(k);
+    graves_load(k);
 }
 
 struct keyspace *keyspace_open(struct cache *cache, const uint8_t hash_key[SIPHASH_KEY_SIZE])
@@ -139,9 +137,7 @@ void keyspace_close(struct keyspace *k)
     buf_clear(&k->key);
     buf_clear(&k->scratch);
     buf_clear(&k->item_key);
-    buf_clear(&k->purge_key);
-    buf_clear(&k->purge_place);
-    buf_clear(&k->graves_listed);
+    graves_clear(&k->graves);
     for (int i = 0; i < FRONTS; i++) {
         buf_clear(&k->fronts[i]);
         for (int savepoint = 0; savepoint < CACHE_SAVEPOINTS_MAX; savepoint++)

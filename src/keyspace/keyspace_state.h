@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "keyspace/expire.h"
 #include "keyspace/front.h"
+#include "keyspace/grave_survey.h"
 #include "keyspace/key_sizes.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/meta.h"
@@ -29,6 +30,18 @@ struct counters {
     uint64_t dead_versions;
     uint64_t flushed_bytes; /* not stored: of databases flushed since one was last purged */
     struct database databases[DATABASES_MAX];
+};
+
+/* On their way through the purge (graveyard.c). */
+struct graves {
+    struct buf listed;       /* struct grave each */
+    bool has_unlisted;       /* there may be others */
+    struct buf search_place; /* where the search for those goes on; empty: none is under way */
+    struct grave in_hand;    /* size 0: none */
+    struct buf place;        /* where its walk goes on */
+    struct buf stored;       /* struct grave each: the store may have rows of them */
+    struct buf stored_place; /* where the survey of the first goes on */
+    struct buf found;        /* by the last survey, and not purged yet */
 };
 
 struct keyspace {
@@ -71,10 +84,7 @@ struct keyspace {
 
     struct key_sizes sizes;
 
-    struct buf graves_listed; /* G rows to purge: size:1 key each */
-    bool graves_unlisted;     /* there may be others */
-    struct buf purge_key;   /* of the G row that is being purged */
-    struct buf purge_place; /* where its walk goes on */
+    struct graves graves;
     uint64_t purged_graves; /* since it was opened; of this node alone */
 };
 
@@ -115,7 +125,8 @@ struct bytes keyspace_row_key_in(struct keyspace *k, uint32_t number, struct byt
 void grave_bury_version(struct keyspace *k, uint64_t version, uint64_t rows);
 /* d: as it was; another has taken its place. */
 void grave_bury_database(struct keyspace *k, const struct database *d);
-void grave_count_all(struct keyspace *k);
+void graves_load(struct keyspace *k);
+void graves_clear(struct graves *all);
 
 /* The row of fronts, for a cut; and as the state has them that was just opened. */
 void fronts_store(struct keyspace *k);

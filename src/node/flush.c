@@ -13,7 +13,6 @@
 
 #include "base/log.h"
 #include "base/panic.h"
-#include "keyspace/graveyard.h"
 #include "kv/disk.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
@@ -154,6 +153,7 @@ static void done(struct job *job)
     s->durable_due = true;
     s->state_bytes = f->state_bytes;
     shrink_flush_ended(s, f);
+    s->purging = true; /* a grave may have waited for room for its range */
     s->flushes++;
     s->last_flush_ms = (now_us - f->started_us) / 1000;
 }

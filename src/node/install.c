@@ -59,7 +59,8 @@ static void tell(struct shard *s)
 void install_turn(struct shard *s)
 {
     if (s->install.step == INSTALL_DUE && s->committed_count == 0 && s->flush.cut == NULL &&
-        s->fetches.busy_count == 0 && s->rehearsals.count == 0 && s->long_count == 0) {
+        s->fetches.busy_count == 0 && s->rehearsals.count == 0 && s->long_count == 0 &&
+        !s->purge.is_surveying) {
         s->install.ok = s->applied_index < s->install.index;
         if (s->install.ok) {
             change_state(s);

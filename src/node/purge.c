@@ -1,11 +1,13 @@
-/* purge.c -- the slices in which the data loop purges graves (keyspace/graveyard.h).
+/* purge.c -- the slices in which the data loop purges graves, and the surveys in which a worker
+ * reads their rows in the store for it (keyspace/graveyard.h).
  *
  * Graves of objects come as fast as clients delete, so their slices keep a fixed pace. A flushed
- * database may be gigabytes on the disk: beside clients its slices are bounded by time. */
+ * database may be gigabytes on the disk: beside clients its slices are bounded by time, and its
+ * surveys pause for as long as they take. */
 
 #include "node/shard_internal.h"
 
-#include "keyspace/graveyard.h"
+#include "kv/state_store.h"
 
 #define ROWS_MAX 512u /* of a slice: half a millisecond in memory */
 #define ROWS_MIN 64u  /* fewer are not worth a seek */
@@ -14,13 +16,53 @@
 #define PAUSE_TIMES 8 /* in a database beside clients, so many times the slice, */
 #define PAUSE_US_MAX 50000
 
+static uint64_t served(const struct shard *s)
+{
+    return s->applied_index + s->reads;
+}
+
+static void survey_work(struct job *job)
+{
+    struct purge *p = container_of(job, struct purge, job);
+    grave_survey_run(&p->survey, p->kv);
+}
+
+static void survey_done(struct job *job)
+{
+    struct shard *s = container_of(job, struct shard, purge.job);
+    struct purge *p = &s->purge;
+    const uint64_t now_us = s->o.clock.boot_us(s->o.clock.context);
+    const bool gives_way = served(s) != p->served && p->survey.done == 0;
+    p->next_survey_us = now_us + (gives_way ? MIN(now_us - p->survey_us, PAUSE_US_MAX) : 0);
+    graveyard_survey_end(s->keyspace, &p->survey);
+    p->is_surveying = false;
+    s->purging = true;
+}
+
+static void survey_if_needed(struct shard *s)
+{
+    struct purge *p = &s->purge;
+    if (p->is_surveying)
+        return;
+    if (s->install.step != INSTALL_NONE || s->now_us < p->next_survey_us) {
+        s->purging = true; /* later */
+        return;
+    }
+    if (!graveyard_survey_begin(s->keyspace, &p->survey))
+        return;
+    p->is_surveying = true;
+    p->survey_us = s->now_us;
+    p->kv = state_store_kv(s->o.store);
+    p->job = (struct job){survey_work, survey_done};
+    s->o.workers.submit(s->o.workers.context, WORKER_PURGE, &p->job);
+}
+
 void purge_turn(struct shard *s)
 {
     struct purge *p = &s->purge;
     if (!s->purging || s->now_us < p->next_us || cache_is_pressed(s->cache))
         return;
-    const uint64_t served = s->applied_index + s->reads;
-    const bool gives_way = served != p->served && graveyard_walks_database(s->keyspace);
+    const bool gives_way = served(s) != p->served && graveyard_walks_database(s->keyspace);
     const uint32_t rows = gives_way ? MAX(p->rows, ROWS_MIN) : ROWS_MAX;
     s->purging = graveyard_count(s->keyspace) > 0;
     if (!s->purging)
@@ -28,9 +70,12 @@ void purge_turn(struct shard *s)
     const uint64_t began_us = s->o.clock.boot_us(s->o.clock.context);
     s->purging = graveyard_purge(s->keyspace, rows) > 0;
     const uint64_t now_us = s->o.clock.boot_us(s->o.clock.context), took_us = now_us - began_us;
-    p->served = served;
+    p->served = served(s);
     p->rows = took_us > SLICE_US ? rows / 2 : MIN(2 * rows, ROWS_MAX);
     p->next_us = now_us + MAX(PAUSE_US, gives_way ? MIN(PAUSE_TIMES * took_us, PAUSE_US_MAX) : 0);
+    if (s->flush.cut == NULL && graveyard_wants_flush(s->keyspace))
+        shard_want_flush(s);
+    survey_if_needed(s);
 }
 
 uint64_t purge_due_us(const struct shard *s)

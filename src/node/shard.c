@@ -116,6 +116,7 @@ void shard_close(struct shard *s)
     propose_free_all(s);
     reads_free_all(s);
     long_reads_free_all(s);
+    grave_survey_clear(&s->purge.survey);
     cold_free_all(s);
     fetch_free_all(s);
     rehearse_free_all(s);

@@ -4,6 +4,7 @@
 #define NODE_SHARD_INTERNAL_H
 
 #include "base/heap.h"
+#include "keyspace/graveyard.h"
 #include "keyspace/keyspace.h"
 #include "node/batch.h"
 #include "node/block.h"
@@ -80,6 +81,11 @@ struct purge {
     uint64_t next_us;
     uint64_t served; /* entries and reads, up to the last slice */
     uint32_t rows;   /* that fit into a slice */
+    bool is_surveying;
+    uint64_t survey_us, next_survey_us; /* when it began; when the next one may */
+    struct job job;
+    struct kv *kv;
+    struct grave_survey survey;
 };
 
 /* Compactions after deletions (shrink.c). */

@@ -30,6 +30,7 @@ static const struct {
     [WORKER_SNAPSHOT] = {.name = "snapshot", .threads = 1},
     [WORKER_LOOK] = {.name = "look", .threads = 1},
     [WORKER_REST] = {.name = "rest", .threads = 1},
+    [WORKER_PURGE] = {.name = "purge", .threads = 1, .is_patient = true},
     [WORKER_LONG] = {.name = "long", .threads = LONG_READERS},
     [WORKER_READ] = {.name = "read", .threads = READERS, .is_patient = true, .nicer = READ_NICE},
     [WORKER_ENTRY] = {.name = "entry", .threads = READERS, .is_patient = true},

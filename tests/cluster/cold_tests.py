@@ -285,6 +285,26 @@ def members_that_are_popped_are_not_looked_up() -> None:
         assert client.call("ZMSCORE", "zset", *members) == [None, b"%d" % ASKED, None, None, b"10000", b"12001"]
 
 
+def a_worker_reads_the_rows_of_what_was_deleted() -> None:
+    def fill_two(client: Client) -> None:
+        fill(client)
+        client.call("SELECT", 1)
+        fill(client)
+
+    def purged(*words: object) -> None:
+        client.call(*words)
+        wait_for("graves stay", lambda: node.info("memory")["lazyfree_pending_objects"] == "0")
+
+    with slow_node(fill_two) as node:
+        client = Client(node.address)
+        is_fetched(node, "objects", lambda: purged("DEL", "set", "long"))
+        client.call("SELECT", 1)
+        client.call("MOVE", "set", 0)
+        is_fetched(node, "a database", lambda: purged("FLUSHDB"))
+        client.call("SELECT", 0)
+        assert sorted(client.call("SMEMBERS", "set")) == sorted(value(i, 200) for i in range(ROWS))
+
+
 def all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on() -> None:
     need_read_counts()
     with Cluster(3, namespaces=False, options=["--cache-size", "32mb"]) as cluster:
@@ -322,4 +342,5 @@ def all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on() -> None:
 TESTS = [the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_are_rehearsed_by_the_readers,
          keys_that_scripts_and_sort_find_are_left_to_the_readers, a_rehearsed_script_may_call_any_command,
          walks_of_writes_are_rehearsed_by_the_readers, others_go_on_beside_a_small_write_that_waits_for_the_disk,
-         members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on]
+         members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on,
+         a_worker_reads_the_rows_of_what_was_deleted]

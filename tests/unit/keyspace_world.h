@@ -4,10 +4,10 @@
 #define KEYSPACE_WORLD_H
 
 #include "keyspace/expire.h"
-#include "keyspace/graveyard.h"
 #include "keyspace/object.h"
 #include "kv/kv.h"
 #include "kv/kv_mem.h"
+#include "purge.h"
 
 struct world {
     struct kv_mem_disk *disk;

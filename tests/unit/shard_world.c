@@ -40,6 +40,11 @@ static void submit(void *context, enum worker worker, struct job *job)
         w->fetches[w->fetch_count++] = job;
         return;
     }
+    if (worker == WORKER_PURGE) {
+        assert_null(w->survey);
+        w->survey = job;
+        return;
+    }
     assert_int_equal(worker, WORKER_FLUSH);
     assert_null(w->job);
     w->job = job;
@@ -59,7 +64,12 @@ void sw_fetch(struct sw_world *w, uint32_t n)
 
 void sw_work(struct sw_world *w)
 {
-    struct job *job = w->job;
+    struct job *job = w->job, *survey = w->survey;
+    w->survey = NULL;
+    if (survey != NULL) {
+        survey->work(survey);
+        survey->done(survey);
+    }
     while (w->fetch_count > 0 && !w->holds_fetches)
         sw_fetch(w, 0);
     if (job == NULL)
@@ -250,7 +260,7 @@ static void close_shard(struct sw_world *w)
 {
     shard_close(w->shard);
     state_store_close(w->store);
-    w->job = NULL;
+    w->job = w->survey = NULL;
     w->fetch_count = 0;
     drop_mails(w);
     drop_batches(w);

@@ -48,6 +48,7 @@ struct sw_world {
     bool has_lease; /* the fake publishes one while the node leads; set before sw_elect */
     struct job *job; /* at most one: a flush */
     bool job_worked;
+    struct job *survey; /* of the purge; NULL: none */
     struct job *fetches[SW_FETCHES_MAX]; /* rows that are to be read, oldest first */
     uint32_t fetch_count;
     bool holds_fetches; /* sw_work() leaves them to sw_fetch() */

@@ -8,6 +8,8 @@
 #include "cold_world.h"
 
 #include "base/encode.h"
+#include "base/mailbox.h"
+#include "keyspace/graveyard.h"
 #include "machine/follow.h"
 
 /* Keys a, b and c are 1, 2 and 3, hash h has 600 fields, and no row of them is in memory. */
@@ -565,6 +567,31 @@ static void a_long_read_leaves_out_only_what_the_log_has_expired(void **state)
     end(&w, &r, 1);
 }
 
+/* A snapshot would close the store under the worker. */
+static void a_worker_reads_what_is_purged_and_a_snapshot_waits_for_it(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct consensus_mail answer;
+    begin(&w);
+    sw_write(&w, NULL, "DEL h");
+    turns(&w);
+    fetch_all(&w); /* its key */
+    assert_non_null(w.survey);
+    assert_int_equal(graveyard_count(shard_keyspace(w.shard)), 1);
+    const struct shard_mail late = {.kind = MAIL_INSTALL, .index = w.applied, .term = w.term};
+    assert_true(mailbox_send(w.to_shard, &late));
+    sw_turn(&w);
+    assert_int_equal(mailbox_receive(w.to_consensus, &answer, 1), 0);
+    sw_work(&w);
+    sw_turn(&w);
+    assert_int_equal(mailbox_receive(w.to_consensus, &answer, 1), 1);
+    assert_int_equal(answer.kind, MAIL_INSTALLED);
+    turns(&w);
+    assert_int_equal(graveyard_count(shard_keyspace(w.shard)), 0);
+    sw_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -589,6 +616,7 @@ int main(void)
         cmocka_unit_test(a_long_read_sees_its_moment_while_others_go_on),
         cmocka_unit_test(a_long_read_that_was_left_holds_nobody),
         cmocka_unit_test(a_long_read_leaves_out_only_what_the_log_has_expired),
+        cmocka_unit_test(a_worker_reads_what_is_purged_and_a_snapshot_waits_for_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

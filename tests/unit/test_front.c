@@ -186,7 +186,7 @@ static void all_graves_are_purged_however_many(void **state)
     cache_set_fresh_version(w.cache, 1);
     keyspace_reload(w.k);
     assert_int_equal(graveyard_count(w.k), count);
-    while (graveyard_purge(w.k, 1024) > 0)
+    while (purge_some(w.k, w.kv, 1024) > 0)
         ;
     assert_int_equal(graveyard_count(w.k), 0);
     assert_int_equal(graveyard_purged(w.k), count);
@@ -216,7 +216,7 @@ static void a_flushed_database_leaves_no_deadline_behind(void **state)
     world_begin(&w, 1000);
     keyspace_flush(w.k, 0);
     world_end(&w);
-    while (graveyard_purge(w.k, 1024) > 0)
+    while (purge_some(w.k, w.kv, 1024) > 0)
         ;
     assert_int_equal(world_count_rows(&w, 'X'), 0);
     world_clear(&w);
@@ -278,7 +278,7 @@ static void graves_are_purged_without_passing_those_before(void **state)
         object_save(&o);
         object_close(&o);
         world_end(&w);
-        while (graveyard_purge(w.k, 100) > 0)
+        while (purge_some(w.k, w.kv, 100) > 0)
             ;
         if (i % 500 == 0)
             world_flush(&w);
@@ -337,7 +337,7 @@ static void a_slice_purges_few_objects_that_are_in_the_store(void **state)
         world_flush(&w);
     }
     assert_int_equal(graveyard_count(w.k), 1000);
-    graveyard_purge(w.k, 1024);
+    purge_some(w.k, w.kv, 1024);
     assert_true(graveyard_count(w.k) > 900);
     world_clear(&w);
 }

@@ -1,4 +1,4 @@
-/* test_graveyard.c -- the purge of flushed databases: what it reads, and what it leaves. */
+/* test_graveyard.c -- the purge: what it reads, and what it leaves. */
 
 #include "test.h"
 
@@ -39,7 +39,7 @@ static void fill_large(struct world *w, uint32_t db)
 static size_t purge_all(struct world *w)
 {
     size_t all = 0;
-    for (size_t seen; (seen = graveyard_purge(w->k, 64)) > 0; all += seen)
+    for (size_t seen; (seen = purge_some(w->k, w->kv, 64)) > 0; all += seen)
         cache_turn(w->cache);
     assert_int_equal(graveyard_count(w->k), 0);
     return all;
@@ -137,13 +137,15 @@ static void a_purge_leaves_what_lives_and_nothing_else(void **state)
         flush(&w, 0);
         for (int step = 0; step < 12; step++) {
             const uint32_t db = (uint32_t)prng_below(&chance, 2) + 1;
+            if (prng_below(&chance, 8) == 0)
+                world_flush(&w);
             if (prng_below(&chance, 6) == 0)
                 restart(&w);
             else if (has_keys[db] ^= true)
                 fill_small(&w, db);
             else
                 flush(&w, db);
-            graveyard_purge(w.k, 1 + prng_below(&chance, 40));
+            purge_some(w.k, w.kv, 1 + prng_below(&chance, 40));
         }
         purge_all(&w);
         assert_small(&w, (size_t)has_keys[1] + has_keys[2]);
@@ -153,12 +155,151 @@ static void a_purge_leaves_what_lives_and_nothing_else(void **state)
     world_clear(&w);
 }
 
+static void the_keys_of_a_stored_database_are_left_to_surveys(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, 64 << 20);
+    fill_large(&w, 0);
+    fill_small(&w, 1);
+    world_flush(&w);
+    flush(&w, 0);
+    graveyard_purge(w.k, 64);
+    assert_true(graveyard_wants_flush(w.k));
+    world_flush(&w);
+    assert_false(graveyard_wants_flush(w.k));
+    assert_in_range(purge_all(&w), 400, 600); /* deadlines and fields alone */
+    assert_small(&w, 1);
+    world_clear(&w);
+}
+
+static void an_object_that_left_a_database_before_its_flush_lives(void **state)
+{
+    (void)state;
+    struct world w;
+    struct object o;
+    world_init(&w, 64 << 20);
+    fill_small(&w, 0);
+    world_flush(&w);
+    world_begin(&w, 1);
+    object_open(w.k, 0, BYTES("hash"), &o);
+    object_rename(&o, 1, BYTES("hash"));
+    object_close(&o);
+    put_key(&w, 1, 0, BYTES("new"), 5000000);
+    world_end(&w);
+    flush(&w, 0);
+    purge_all(&w);
+    assert_small(&w, 1);
+    world_clear(&w);
+}
+
+/* Half of its fields are dirty, and reach the store between a survey and its end. */
+static void a_flush_beside_a_survey_leaves_no_row_behind(void **state)
+{
+    (void)state;
+    struct world w;
+    struct object o;
+    struct grave_survey survey;
+    world_init(&w, 64 << 20);
+    fill_small(&w, 0);
+    fill_small(&w, 1);
+    world_flush(&w);
+    world_begin(&w, 1);
+    object_open(w.k, 0, BYTES("hash"), &o);
+    for (uint64_t i = 200; i < 400; i++)
+        object_put(&o, SPACE_FIELD, bytes_of(&i, sizeof(i)), BYTES("v"));
+    object_save(&o);
+    object_delete(&o);
+    object_close(&o);
+    world_end(&w);
+    while (!graveyard_survey_begin(w.k, &survey))
+        assert_true(graveyard_purge(w.k, 64) > 0);
+    assert_int_equal(world_count_rows(&w, 'I'), 400);
+    grave_survey_run(&survey, w.kv);
+    world_flush(&w);
+    graveyard_survey_end(w.k, &survey);
+    purge_all(&w);
+    assert_int_equal(world_count_rows(&w, 'I'), 200);
+    world_clear(&w);
+}
+
+static void a_grave_that_is_listed_twice_ends_once(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, 64 << 20);
+    fill_large(&w, 0);
+    fill_small(&w, 1);
+    world_begin(&w, 1);
+    keyspace_savepoint_begin(w.k);
+    keyspace_flush(w.k, 0);
+    keyspace_savepoint_roll_back(w.k);
+    world_end(&w);
+    flush(&w, 0);
+    world_flush(&w);
+    purge_all(&w);
+    assert_int_equal(graveyard_purged(w.k), 2); /* the database and its hash */
+    assert_small(&w, 1);
+    world_clear(&w);
+}
+
+/* Its keys, and the fields of one of them, are more than one survey reads. */
+static void a_survey_goes_on_where_the_last_one_ended(void **state)
+{
+    (void)state;
+    static const uint8_t value[4000];
+    struct world w;
+    struct object o;
+    world_init(&w, 64 << 20);
+    fill_small(&w, 1);
+    world_begin(&w, 1);
+    object_open(w.k, 0, BYTES("hash"), &o);
+    object_create(&o, TYPE_HASH, ENCODING_HASHTABLE);
+    for (uint64_t i = 0; i < 5000; i++) {
+        object_put(&o, SPACE_FIELD, bytes_of(&i, sizeof(i)), bytes_of(value, sizeof(value)));
+        put_key(&w, 0, i, bytes_of(value, sizeof(value)), 100000 + i);
+    }
+    object_save(&o);
+    object_close(&o);
+    world_end(&w);
+    flush(&w, 0);
+    world_flush(&w);
+    assert_in_range(purge_all(&w), 10000, 10050); /* each row once */
+    assert_small(&w, 1);
+    world_clear(&w);
+}
+
+static void a_store_that_cannot_be_read_ends_no_grave(void **state)
+{
+    (void)state;
+    struct world w;
+    struct grave_survey survey;
+    world_init(&w, 64 << 20);
+    fill_small(&w, 0);
+    flush(&w, 0);
+    world_flush(&w);
+    graveyard_purge(w.k, 64);
+    assert_true(graveyard_survey_begin(w.k, &survey));
+    kv_mem_disk_fault(w.disk, KV_MEM_FAIL, 1);
+    grave_survey_run(&survey, w.kv);
+    assert_int_equal(survey.status, STATUS_IO);
+    assert_int_equal(survey.done, 0);
+    grave_survey_clear(&survey);
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_are_not_read_when_all_were_flushed),
         cmocka_unit_test(a_flush_that_is_taken_back_kills_no_version),
         cmocka_unit_test(a_purge_leaves_what_lives_and_nothing_else),
+        cmocka_unit_test(the_keys_of_a_stored_database_are_left_to_surveys),
+        cmocka_unit_test(an_object_that_left_a_database_before_its_flush_lives),
+        cmocka_unit_test(a_flush_beside_a_survey_leaves_no_row_behind),
+        cmocka_unit_test(a_grave_that_is_listed_twice_ends_once),
+        cmocka_unit_test(a_survey_goes_on_where_the_last_one_ended),
+        cmocka_unit_test(a_store_that_cannot_be_read_ends_no_grave),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

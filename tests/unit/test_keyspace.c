@@ -263,7 +263,7 @@ static void databases_are_swapped_and_flushed_by_number(void **state)
     assert_int_equal(expire_next_deadline(w.k, UINT64_MAX), 0);
     set(&w, 1, "a", "new", 0);
     world_end(&w);
-    while (graveyard_purge(w.k, 10) > 0)
+    while (purge_some(w.k, w.kv, 10) > 0)
         ;
     assert_value(&w, 1, "a", "new");
     assert_int_equal(world_count_rows(&w, 'K'), 2);
@@ -305,7 +305,7 @@ static void large_graves_are_purged_by_ranges(void **state)
     del(&w, 4, "1");
     world_end(&w);
     assert_int_equal(graveyard_count(w.k), 2);
-    for (int i = 0; graveyard_purge(w.k, 1024) > 0; i++)
+    for (int i = 0; purge_some(w.k, w.kv, 1024) > 0; i++)
         if (i % 5 == 0) {
             cache_turn(w.cache);
             world_flush(&w);
@@ -690,7 +690,7 @@ static void any_crash_leaves_the_state_of_a_cut(void **state)
             now.index = keyspace_applied(w.k).index;
             now.digest = keyspace_digest(w.k);
             if (prng_chance(&prng, 1, 4))
-                graveyard_purge(w.k, 20);
+                purge_some(w.k, w.kv, 20);
             if (!prng_chance(&prng, 1, 12))
                 continue;
             if (cut == NULL) {

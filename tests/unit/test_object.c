@@ -405,7 +405,7 @@ static void do_something(struct run *r)
     if (prng_chance(&r->prng, 1, 20))
         world_flush(&r->w);
     if (prng_chance(&r->prng, 1, 10))
-        graveyard_purge(r->w.k, prng_below(&r->prng, 200));
+        purge_some(r->w.k, r->w.kv, prng_below(&r->prng, 200));
 }
 
 /* Deletes all, and nothing is left of it. */
@@ -416,7 +416,7 @@ static void end_run(struct run *r)
         delete(r, n);
     world_end(&r->w);
     assert_int_equal(keyspace_used_bytes(r->w.k), 0);
-    while (graveyard_purge(r->w.k, 1000) > 0)
+    while (purge_some(r->w.k, r->w.kv, 1000) > 0)
         ;
     assert_int_equal(graveyard_count(r->w.k), 0);
     assert_int_equal(world_count_rows(&r->w, 'K'), 0);
@@ -473,7 +473,7 @@ static void the_digest_does_not_depend_on_the_cache(void **state)
             if (n % (40 + 13 * i) == 0)
                 world_flush(&w);
             if (n % (7 + i) == 0)
-                graveyard_purge(w.k, 10);
+                purge_some(w.k, w.kv, 10);
         }
         digests[i] = keyspace_digest(w.k);
         world_clear(&w);

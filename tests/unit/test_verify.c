@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "machine_world.h"
+#include "purge.h"
 
 #include "base/encode.h"
 #include "base/prng.h"
@@ -232,11 +233,11 @@ static void live_with(void *context)
     for (size_t i = 0; i < ARRAY_COUNT(ends); i++)
         run(w, ends[i]);
     wait_long(w);
-    while (graveyard_purge(w->k, 1000) > 0)
+    while (purge_some(w->k, w->kv, 1000) > 0)
         continue;
     world_flush(w);
     run(w, "FLUSHALL");
-    while (graveyard_purge(w->k, 1000) > 0)
+    while (purge_some(w->k, w->kv, 1000) > 0)
         continue;
     world_flush(w);
 }

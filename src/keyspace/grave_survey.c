@@ -1,0 +1,75 @@
+/* grave_survey.c -- see grave_survey.h. */
+
+#include "keyspace/grave_survey.h"
+
+#include "keyspace/meta.h"
+#include "kv/kv.h"
+
+#define READ_BYTES_MAX ((size_t)8 << 20) /* each survey begins with a seek and no read-ahead */
+#define FOUND_BYTES_MAX ((size_t)1 << 20)
+
+void grave_bounds(const struct grave *g, uint8_t *lower, uint8_t *upper)
+{
+    lower[0] = upper[0] = g->size == VERSION_GRAVE_SIZE ? 'I' : 'K';
+    memcpy(lower + 1, g->key + 1, g->size - 1u);
+    if (g->size == VERSION_GRAVE_SIZE)
+        put_be64(upper + 1, get_be64(lower + 1) + 1);
+    else
+        put_be32(upper + 1, get_be32(lower + 1) + 1);
+}
+
+struct remains remains_of(struct bytes key, struct bytes row)
+{
+    if (bytes_data(key)[0] != 'K')
+        return (struct remains){0};
+    struct meta m;
+    meta_decode(key, row, &m);
+    return (struct remains){meta_due(&m), m.version, m.count};
+}
+
+static void note(struct grave_survey *s, struct bytes key, struct remains remains)
+{
+    const struct finding f = {s->graves[s->done], remains, (uint32_t)key.size};
+    buf_append(&s->found, &f, sizeof(f));
+    buf_append_bytes(&s->found, key);
+}
+
+/* false: it has not come to its end. */
+static bool survey_grave(struct grave_survey *s, struct kv *store, size_t *read_bytes)
+{
+    const struct grave *g = &s->graves[s->done];
+    uint8_t lower[VERSION_GRAVE_SIZE], upper[VERSION_GRAVE_SIZE];
+    grave_bounds(g, lower, upper);
+    const struct bytes from = s->place.size > 0 ? buf_bytes(&s->place) : bytes_of(lower, g->size);
+    const struct kv_range rest = {from, bytes_of(upper, g->size)};
+    struct kv_iterator *i = kv_iterate_once(store, rest);
+    bool has_row = kv_iterator_first(i);
+    for (; has_row && *read_bytes < READ_BYTES_MAX && s->found.size < FOUND_BYTES_MAX;
+         has_row = kv_iterator_next(i)) {
+        const struct bytes key = kv_iterator_key(i), row = kv_iterator_value(i);
+        const struct remains remains = remains_of(key, row);
+        if (!g->is_large || remains.due != 0 || remains.version != 0)
+            note(s, key, remains);
+        *read_bytes += key.size + row.size;
+    }
+    buf_reset(&s->place);
+    if (has_row)
+        buf_append_bytes(&s->place, kv_iterator_key(i));
+    s->status = kv_iterator_status(i, &s->error);
+    kv_iterator_free(i);
+    return !has_row && s->status == STATUS_OK;
+}
+
+void grave_survey_run(struct grave_survey *s, struct kv *store)
+{
+    size_t read_bytes = 0;
+    for (; s->done < s->count && survey_grave(s, store, &read_bytes); s->done++)
+        note(s, BYTES_NONE, (struct remains){0});
+}
+
+void grave_survey_clear(struct grave_survey *s)
+{
+    buf_clear(&s->place);
+    buf_clear(&s->found);
+    *s = (struct grave_survey){0};
+}

@@ -1,0 +1,56 @@
+/* grave_survey.h -- what the store has of some graves, read by any thread (graveyard.h). */
+
+#ifndef KEYSPACE_GRAVE_SURVEY_H
+#define KEYSPACE_GRAVE_SURVEY_H
+
+#include "base/buf.h"
+#include "base/encode.h"
+
+struct kv;
+
+#define VERSION_GRAVE_SIZE 9 /* of the key of its G row */
+#define DATABASE_GRAVE_SIZE 5
+
+struct grave {
+    uint8_t size;
+    uint8_t key[VERSION_GRAVE_SIZE];
+    bool is_large; /* its own rows go as a range */
+};
+
+static inline struct bytes grave_key(const struct grave *g)
+{
+    return bytes_of(g->key, g->size);
+}
+
+/* The bounds of the rows that it stands for; both are of its key's size. */
+void grave_bounds(const struct grave *g, uint8_t *lower, uint8_t *upper);
+
+/* What hangs on a K row; 0: nothing. */
+struct remains {
+    uint64_t due, version, count;
+};
+struct remains remains_of(struct bytes key, struct bytes row);
+
+/* A row of the grave, or its end. */
+struct finding {
+    struct grave grave;
+    struct remains remains;
+    uint32_t key_size; /* of the row's key, which follows; 0: the store has no further row */
+};
+
+#define SURVEY_GRAVES 64 /* each costs a seek on the disk */
+
+struct grave_survey {
+    struct grave graves[SURVEY_GRAVES];
+    size_t count, done;
+    struct buf place; /* where the first that is not done goes on; empty: at its start */
+    struct buf found; /* findings; of a large database only keys on which something hangs */
+    enum status status;
+    struct error error;
+};
+
+/* Reads some megabytes at most. */
+void grave_survey_run(struct grave_survey *s, struct kv *store);
+void grave_survey_clear(struct grave_survey *s);
+
+#endif
