@@ -34,21 +34,31 @@ static void note(struct grave_survey *s, struct bytes key, struct remains remain
     buf_append_bytes(&s->found, key);
 }
 
+static bool is_wanted(const struct grave *g, struct bytes key, struct remains remains)
+{
+    if (g->dead_versions > 0)
+        return expiry_key_db(key) == get_be32(g->key + 1);
+    return !g->is_large || remains.due != 0 || remains.version != 0;
+}
+
 /* false: it has not come to its end. */
 static bool survey_grave(struct grave_survey *s, struct kv *store, size_t *read_bytes)
 {
     const struct grave *g = &s->graves[s->done];
     uint8_t lower[VERSION_GRAVE_SIZE], upper[VERSION_GRAVE_SIZE];
     grave_bounds(g, lower, upper);
-    const struct bytes from = s->place.size > 0 ? buf_bytes(&s->place) : bytes_of(lower, g->size);
-    const struct kv_range rest = {from, bytes_of(upper, g->size)};
+    struct kv_range rest = {bytes_of(lower, g->size), bytes_of(upper, g->size)};
+    if (g->dead_versions > 0)
+        rest = (struct kv_range){BYTES("X"), BYTES("Y")};
+    if (s->place.size > 0)
+        rest.from = buf_bytes(&s->place);
     struct kv_iterator *i = kv_iterate_once(store, rest);
     bool has_row = kv_iterator_first(i);
     for (; has_row && *read_bytes < READ_BYTES_MAX && s->found.size < FOUND_BYTES_MAX;
          has_row = kv_iterator_next(i)) {
         const struct bytes key = kv_iterator_key(i), row = kv_iterator_value(i);
         const struct remains remains = remains_of(key, row);
-        if (!g->is_large || remains.due != 0 || remains.version != 0)
+        if (is_wanted(g, key, remains))
             note(s, key, remains);
         *read_bytes += key.size + row.size;
     }

@@ -15,6 +15,9 @@ struct grave {
     uint8_t size;
     uint8_t key[VERSION_GRAVE_SIZE];
     bool is_large; /* its own rows go as a range */
+    /* Of a large database, if not 0: the items of all versions below go as a range too, so that its
+     * X rows are read instead of its keys. */
+    uint64_t dead_versions;
 };
 
 static inline struct bytes grave_key(const struct grave *g)
@@ -44,7 +47,7 @@ struct grave_survey {
     struct grave graves[SURVEY_GRAVES];
     size_t count, done;
     struct buf place; /* where the first that is not done goes on; empty: at its start */
-    struct buf found; /* findings; of a large database only keys on which something hangs */
+    struct buf found; /* findings; of a large database X rows, or keys with remains */
     enum status status;
     struct error error;
 };

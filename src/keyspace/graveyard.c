@@ -11,9 +11,9 @@
  *
  *     listed --> in hand: the rows that memory has --> stored: wait for a survey --> found
  *
- * A version's dirty rows go first, so that no flush takes one to the store behind the survey. A
- * database is surveyed only once its G row is in the store: until then the store may have a key
- * that was moved away, and whose version lives. Meanwhile it is walked here, store and all.
+ * Dirty rows go first, so that no flush takes one to the store behind the survey. But the keys of a
+ * database are surveyed only once its G row is in the store: until then the store may have one that
+ * was moved away, and whose version lives. Meanwhile they are walked here, store and all.
  *
  * Small and large are told apart by the estimate in the row, after such a flush also by bytes. A
  * walk that a crash cuts short begins anew: burying a version twice does no harm. Nothing here
@@ -177,7 +177,7 @@ static void purge_row(struct keyspace *k, const struct grave *g, struct bytes ke
         list_grave(&k->graves, items);
         k->now_counters.graves++;
     }
-    if (!g->is_large)
+    if (!g->is_large || g->dead_versions > 0)
         cache_del(k->cache, key);
 }
 
@@ -190,13 +190,13 @@ struct grave_ranges {
     size_t count;
 };
 
-static struct grave_ranges ranges_of(const struct grave *g, uint64_t dead_versions)
+static struct grave_ranges ranges_of(const struct grave *g)
 {
     struct grave_ranges r = {{{.size = g->size}, {{'I'}, {'I'}, VERSION_GRAVE_SIZE}}, 0};
     if (g->is_large)
-        r.count = dead_versions > 0 ? 2 : 1;
+        r.count = g->dead_versions > 0 ? 2 : 1;
     grave_bounds(g, r.of[0].lower, r.of[0].upper);
-    put_be64(r.of[1].upper + 1, dead_versions);
+    put_be64(r.of[1].upper + 1, g->dead_versions);
     return r;
 }
 
@@ -216,8 +216,6 @@ static void end_grave(struct keyspace *k, const struct grave *g, const struct gr
         cache_del_range(k->cache, bytes_of(r->of[i].lower, r->of[i].size),
                         bytes_of(r->of[i].upper, r->of[i].size));
     cache_del(k->cache, grave_key(g));
-    if (is_database(g))
-        k->now_counters.flushed_bytes = 0;
     k->now_counters.graves--;
     k->purged_graves++;
 }
@@ -256,8 +254,8 @@ static enum progress purge_rows(struct keyspace *k, size_t limit, size_t *seen)
     return is_stored ? LEFT_TO_SURVEY : NOTHING_LEFT;
 }
 
-/* The "X" rows of a database. From the last: forwards it might never catch up with those of new
- * keys. */
+/* The dirty "X" rows of a database. From the last: forwards it might never catch up with those of
+ * new keys. */
 static enum progress purge_deadlines(struct keyspace *k, size_t limit, size_t *seen)
 {
     struct buf *place = &k->graves.place;
@@ -267,15 +265,15 @@ static enum progress purge_deadlines(struct keyspace *k, size_t limit, size_t *s
     struct bytes key, value;
     cache_cursor_open(k->cache, &cursor, BYTES("X"), has_begun ? buf_bytes(place) : BYTES("Y"),
                       BACKWARD);
-    cache_cursor_expect_end(&cursor);
+    cache_cursor_skip_store(&cursor);
     cache_cursor_set_steps(&cursor, limit - *seen);
     while (cache_cursor_next(&cursor, &key, &value))
         if (expiry_key_db(key) == number)
             cache_del(k->cache, key);
-    const enum progress progress = cursor.is_paused ? GOES_ON : NOTHING_LEFT;
+    const enum progress progress = cursor.is_paused ? GOES_ON : LEFT_TO_SURVEY;
     buf_reset(place);
     buf_append_bytes(place, cursor.place);
-    *seen += cursor.steps + (cursor.below != NULL ? STORE_COST : 0);
+    *seen += cursor.steps;
     cache_cursor_close(&cursor);
     return progress;
 }
@@ -289,7 +287,7 @@ static void let_go(struct graves *all)
 /* false: it stays in hand. */
 static bool purge_in_hand(struct keyspace *k, size_t limit, size_t *seen)
 {
-    const struct counters *n = &k->now_counters;
+    struct counters *n = &k->now_counters;
     struct grave *g = &k->graves.in_hand;
     struct bytes rows;
     if (!cache_get(k->cache, grave_key(g), &rows)) {
@@ -301,11 +299,12 @@ static bool purge_in_hand(struct keyspace *k, size_t limit, size_t *seen)
     const uint64_t dead_versions = is_database(g) ? n->dead_versions : 0;
     g->is_large = get_le64(rows.data) > ONE_BY_ONE_MAX ||
                   (dead_versions > 0 && n->flushed_bytes > ONE_BY_ONE_BYTES_MAX);
-    const struct grave_ranges ranges = ranges_of(g, dead_versions);
+    g->dead_versions = g->is_large ? dead_versions : 0;
+    const struct grave_ranges ranges = ranges_of(g);
     if (!may_drop(k, &ranges))
         return false;
     enum progress progress = NOTHING_LEFT;
-    if (g->is_large && dead_versions > 0)
+    if (g->dead_versions > 0)
         progress = purge_deadlines(k, limit, seen);
     else if (!g->is_large || is_database(g))
         progress = purge_rows(k, limit, seen);
@@ -315,6 +314,8 @@ static bool purge_in_hand(struct keyspace *k, size_t limit, size_t *seen)
         buf_append(&k->graves.stored, g, sizeof(*g));
     else
         end_grave(k, g, &ranges);
+    if (is_database(g))
+        n->flushed_bytes = 0;
     let_go(&k->graves);
     ++*seen;
     return true;
@@ -341,7 +342,10 @@ static void purge_listed(struct keyspace *k, size_t limit, size_t *seen)
 
 bool graveyard_walks_database(const struct keyspace *k)
 {
-    return is_database(&k->graves.in_hand);
+    struct finding next = {0};
+    if (k->graves.found.size > 0)
+        memcpy(&next, buf_data(&k->graves.found), sizeof(next));
+    return is_database(&k->graves.in_hand) || is_database(&next.grave);
 }
 
 bool graveyard_wants_flush(const struct keyspace *k)
@@ -388,7 +392,7 @@ static bool purge_finding(struct keyspace *k, const struct finding *f, struct by
         purge_row(k, &f->grave, key, f->remains);
         return true;
     }
-    const struct grave_ranges ranges = ranges_of(&f->grave, 0);
+    const struct grave_ranges ranges = ranges_of(&f->grave);
     if (!may_drop(k, &ranges))
         return false;
     end_grave(k, &f->grave, &ranges);

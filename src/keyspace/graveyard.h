@@ -20,9 +20,9 @@ bool graveyard_survey_begin(struct keyspace *k, struct grave_survey *s);
 /* Clears it. Ends the process if the store could not be read. */
 void graveyard_survey_end(struct keyspace *k, struct grave_survey *s);
 
-/* The slices are within a flushed database, whose keys or deadlines they read in the store. */
+/* The next slice is within the keys or deadlines of a flushed database. */
 bool graveyard_walks_database(const struct keyspace *k);
-/* Those are many keys, which a flush would leave to surveys. */
+/* They read many keys in the store, which a flush would leave to surveys. */
 bool graveyard_wants_flush(const struct keyspace *k);
 uint64_t graveyard_count(struct keyspace *k); /* buried objects, for lazyfree_pending_objects */
 uint64_t graveyard_purged(const struct keyspace *k); /* gone since keyspace_open() */

@@ -28,7 +28,7 @@ struct counters {
     uint64_t graves; /* not stored: G rows are counted at the start */
     /* Not stored. No key has a version below it, and all of flushed databases do; 0: not known. */
     uint64_t dead_versions;
-    uint64_t flushed_bytes; /* not stored: of databases flushed since one was last purged */
+    uint64_t flushed_bytes; /* not stored: of databases flushed since the purge last left one */
     struct database databases[DATABASES_MAX];
 };
 

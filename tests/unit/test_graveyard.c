@@ -173,6 +173,25 @@ static void the_keys_of_a_stored_database_are_left_to_surveys(void **state)
     world_clear(&w);
 }
 
+static void stored_deadlines_are_left_to_surveys_and_new_ones_stay(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, 64 << 20);
+    fill_large(&w, 0);
+    world_flush(&w);
+    flush(&w, 0);
+    fill_small(&w, 0);
+    world_flush(&w);
+    assert_int_equal(graveyard_purge(w.k, 1024), 1);
+    assert_int_equal(world_count_rows(&w, 'X'), 171);
+    fill_small(&w, 1);
+    flush(&w, 1); /* which versions are dead is no longer known */
+    purge_all(&w);
+    assert_small(&w, 1);
+    world_clear(&w);
+}
+
 static void an_object_that_left_a_database_before_its_flush_lives(void **state)
 {
     (void)state;
@@ -295,6 +314,7 @@ int main(void)
         cmocka_unit_test(a_flush_that_is_taken_back_kills_no_version),
         cmocka_unit_test(a_purge_leaves_what_lives_and_nothing_else),
         cmocka_unit_test(the_keys_of_a_stored_database_are_left_to_surveys),
+        cmocka_unit_test(stored_deadlines_are_left_to_surveys_and_new_ones_stay),
         cmocka_unit_test(an_object_that_left_a_database_before_its_flush_lives),
         cmocka_unit_test(a_flush_beside_a_survey_leaves_no_row_behind),
         cmocka_unit_test(a_grave_that_is_listed_twice_ends_once),
