@@ -1,5 +1,6 @@
 /* stream_info.c -- XINFO: what there is to know about streams, groups and consumers. */
 
+#include "command/long_read.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/stream_producers.h"
@@ -107,6 +108,23 @@ static void reply_full_group(struct exec *x, struct stream *s, const struct stre
     consumer_walk_end(&cursor);
 }
 
+/* A pending entry is told with its group and with its consumer. */
+static bool are_groups_taken(struct exec *x, struct stream *s, uint64_t count)
+{
+    struct object_cursor cursor;
+    struct stream_group g;
+    uint64_t rows = s->group_count;
+    if (long_read_takes(x, rows, 0))
+        return true;
+    group_walk(&s->object, &cursor);
+    while (group_next(&cursor, &g)) {
+        const uint64_t each = count == 0 ? g.pending : MIN(count, g.pending);
+        rows += g.consumer_count + each + MIN(each * g.consumer_count, g.pending);
+    }
+    object_cursor_close(&cursor);
+    return long_read_takes(x, rows, 0);
+}
+
 static void reply_full(struct exec *x, struct stream *s, uint64_t count)
 {
     const struct stream_range all = {STREAM_ID_MIN, STREAM_ID_MAX, count, false};
@@ -114,6 +132,8 @@ static void reply_full(struct exec *x, struct stream *s, uint64_t count)
     struct stream_group g;
     reply_bulk_string(x, "entries");
     reply_stream_range(x, s, &all);
+    if (are_groups_taken(x, s, count))
+        return;
     reply_bulk_string(x, "groups");
     reply_array(x, s->group_count);
     group_walk(&s->object, &cursor);
@@ -211,9 +231,10 @@ static void xinfo_groups(struct exec *x)
     struct stream_group g;
     if (!open_stream(x, &s))
         return;
+    const bool is_taken = long_read_takes(x, s.group_count, 0);
     reply_array(x, s.group_count);
     group_walk(&s.object, &cursor);
-    while (group_next(&cursor, &g)) {
+    while (!is_taken && group_next(&cursor, &g)) {
         reply_map(x, 6);
         pair_bulk(x, "name", g.name);
         pair_int64(x, "consumers", (int64_t)g.consumer_count);
@@ -229,6 +250,8 @@ static void reply_consumers(struct exec *x, struct stream *s, const struct strea
 {
     struct consumer_cursor cursor;
     struct stream_consumer c;
+    if (long_read_takes(x, g->consumer_count, 0))
+        return;
     reply_array(x, g->consumer_count);
     consumer_walk(&s->object, g, &cursor);
     while (consumer_next(&cursor, &c)) {
@@ -275,18 +298,18 @@ static void xinfo_help(struct exec *x)
 }
 
 static const struct command xinfo_subcommands[] = {
-    {.name = "consumers", .run = xinfo_consumers, .arity = 4, .flags = CMD_READ,
+    {.name = "consumers", .run = xinfo_consumers, .arity = 4, .flags = CMD_READ, .walks = true,
      .keys = {KEY(2, KEY_RO | KEY_ACCESS)},
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
      .summary = "The consumers of a group.", .tips = "nondeterministic_output"},
-    {.name = "groups", .run = xinfo_groups, .arity = 3, .flags = CMD_READ,
+    {.name = "groups", .run = xinfo_groups, .arity = 3, .flags = CMD_READ, .walks = true,
      .keys = {KEY(2, KEY_RO | KEY_ACCESS)},
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
      .summary = "The groups of a stream."},
     {.name = "help", .run = xinfo_help, .arity = 2, .flags = CMD_PURE | CMD_LOADING | CMD_STALE,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
      .summary = "Lists the subcommands."},
-    {.name = "stream", .run = xinfo_stream, .arity = -3, .flags = CMD_READ,
+    {.name = "stream", .run = xinfo_stream, .arity = -3, .flags = CMD_READ, .walks = true,
      .keys = {KEY(2, KEY_RO | KEY_ACCESS)},
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
      .summary = "Facts about a stream."},

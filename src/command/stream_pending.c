@@ -1,5 +1,6 @@
 /* stream_pending.c -- what is delivered, not acknowledged: XACK, XPENDING, XCLAIM, XAUTOCLAIM. */
 
+#include "command/long_read.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/stream_probe.h"
@@ -138,8 +139,11 @@ static void reply_details(struct exec *x, struct stream *s, const struct stream_
     }
     const size_t begun = reply_array_begin(x);
     pending_walk(&s->object, g, owner.number, q->start, &cursor);
-    while (count < q->count && pending_next(&cursor, &p) &&
-           stream_id_compare(p.id, q->end) <= 0) {
+    for (uint64_t seen = 0; count < q->count && pending_next(&cursor, &p); seen++) {
+        const bool has_doubled = (seen & (seen - 1)) == 0;
+        if (stream_id_compare(p.id, q->end) > 0 ||
+            (has_doubled && long_read_takes(x, MIN(2 * seen, g->pending), 0)))
+            break;
         if (!pending_is_idle(x, &p, q->idle_min))
             continue;
         reply_array(x, 4);
@@ -161,10 +165,10 @@ static void xpending(struct exec *x)
     struct stream_group g;
     if ((x->arg_count != 3 && !parse_query(x, &q)) || !group_open(x, &s, &g))
         return;
-    if (x->arg_count == 3)
-        reply_summary(x, &s, &g);
-    else
+    if (x->arg_count > 3)
         reply_details(x, &s, &g, &q);
+    else if (!long_read_takes(x, g.consumer_count, 0))
+        reply_summary(x, &s, &g);
     object_close(&s.object);
 }
 
@@ -462,7 +466,7 @@ const struct command stream_pending_commands[] = {
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(log N)",
      .makes_much = 1,
      .summary = "Takes over pending entries.", .tips = "nondeterministic_output"},
-    {.name = "xpending", .run = xpending, .arity = -3, .flags = CMD_READ,
+    {.name = "xpending", .run = xpending, .arity = -3, .flags = CMD_READ, .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(N)",
      .summary = "The entries that a group has not done yet.", .tips = "nondeterministic_output"},

@@ -19,7 +19,8 @@ READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 
          "SCAN 0 COUNT 30000 TYPE string", "CLUSTERSCAN 0 COUNT 30000", "ZSCAN zset 0 COUNT 30000",
          "XREAD BLOCK 0 STREAMS none stream stream $ 5 19000", "SORT set ALPHA DESC LIMIT 5 9", "BITPOS zeros 1", "GETRANGE string 9 -9",
          "GEOSEARCH places FROMLONLAT 10 5 BYRADIUS 5000 km ASC COUNT 9", "GEORADIUS places 10 5 5000 km WITHDIST",
-         "ARGETRANGE array 0 50000", "ARSCAN array 0 50000", "AROP array 0 50000 SUM", "ARGREP array - + EXACT 19999"]
+         "ARGETRANGE array 0 50000", "ARSCAN array 0 50000", "AROP array 0 50000 SUM", "ARGREP array - + EXACT 19999",
+         "XPENDING stream g IDLE 99999999 - + 1"]
 
 
 def worker_ns(node: Node) -> int:
@@ -44,6 +45,8 @@ def filled(cluster: Cluster) -> Node:
     fill(node)
     node.call("SET", "string", "text" * (2 << 20))
     node.call("SET", "zeros", bytes(8 << 20) + b"x")
+    node.call("XGROUP", "CREATE", "stream", "g", 0)
+    node.call("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream", ">")
     node.call("SAVE")
     for words in CHANGES:
         node.call(*words.split())
@@ -69,6 +72,15 @@ def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
         draws = [client.call("SRANDMEMBER", "set", 2000) for _ in range(2)]
         assert worker_ns(node) > before and draws[0] != draws[1]
         assert len(set(draws[0])) == 2000 and all(client.call("SMISMEMBER", "set", *draws[0]))
+        client.call("XACK", "stream", "g", 1)
+        before = worker_ns(node)
+        pending = client.call("XPENDING", "stream", "g", "-", "+", COUNT, "c")
+        assert worker_ns(node) > before and [each[0] for each in pending] == [b"%d-0" % i for i in range(2, COUNT + 1)]
+        assert all(0 < each[2] < 3600000 for each in pending), "idle times"
+        client.call("XTRIM", "stream", "MAXLEN", 0)
+        before = worker_ns(node)
+        groups = client.call("XINFO", "STREAM", "stream", "FULL", "COUNT", 0)[-1]
+        assert worker_ns(node) > before and len(groups[0][groups[0].index(b"pending") + 1]) == COUNT - 1
         cluster.check_logs()
 
 

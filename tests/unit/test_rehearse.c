@@ -46,11 +46,19 @@ static void begin(struct sw_world *w)
     write_now(w, "EXISTS h l s z x a t few dense packed");
 }
 
+static const struct command *command_of(const char *text)
+{
+    const size_t size = strcspn(text, " ");
+    const char *rest = text + size + (text[size] == ' ');
+    const struct bytes words[] = {bytes_of(text, size), bytes_of(rest, strcspn(rest, " "))};
+    return command_find(words, ARRAY_COUNT(words), NULL);
+}
+
 /* How many jobs went to the readers for it. reply NULL: any but an error. */
 static uint32_t jobs_of(struct sw_world *w, const char *text, const char *reply)
 {
     struct sw_request r = {.slot.owner = "x"};
-    const struct command *command = command_by_name(bytes_of(text, strcspn(text, " ")));
+    const struct command *command = command_of(text);
     (command->flags & CMD_READ ? sw_read : sw_write)(w, &r, text);
     const uint32_t jobs = fetched_rows(w);
     if (reply != NULL)
@@ -135,6 +143,12 @@ static const char *const walks[] = {
     "xrange x 5 9",
     "xrevrange x 9 5",
     "xread BLOCK 0 STREAMS x 5",
+    "xpending x g",
+    "xpending x g - + 50 c",
+    "xinfo stream x",
+    "xinfo stream x FULL",
+    "xinfo groups x",
+    "xinfo consumers x g",
     "argetrange a 5 9",
     "arlastitems a 3",
     "arop a 0 99 USED",
@@ -160,6 +174,8 @@ static const char *const walks[] = {
 static void begin_with_hll(struct sw_world *w)
 {
     begin(w);
+    write_now(w, "XGROUP CREATE x g 0");
+    write_now(w, "XREADGROUP GROUP g c COUNT 100 STREAMS x >");
     write_now(w, "PFADD hll a");
     write_now(w, "PFDEBUG TODENSE hll");
     write_now(w, "SETRANGE hll 12000 0"); /* in chunks */
@@ -168,9 +184,8 @@ static void begin_with_hll(struct sw_world *w)
 
 static bool is_listed(const struct command *command)
 {
-    const size_t size = strlen(command->name);
     for (size_t i = 0; i < ARRAY_COUNT(walks); i++)
-        if (strcspn(walks[i], " ") == size && strncmp(walks[i], command->name, size) == 0)
+        if (command_of(walks[i]) == command)
             return true;
     return false;
 }
