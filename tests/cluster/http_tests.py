@@ -451,9 +451,8 @@ def a_node_without_descriptors_left_rests_and_goes_on():
         pid = node.process.pid
         ports = [node.address, (node.host, node.port + 10000), node.http]
         before = resource.prlimit(pid, resource.RLIMIT_NOFILE)
-        taken = {int(fd) for fd in os.listdir("/proc/%d/fd" % pid)}
-        free = next(fd for fd in range(len(taken) + 1) if fd not in taken)
-        resource.prlimit(pid, resource.RLIMIT_NOFILE, (free, before[1]))
+        # Not the lowest free one: a connection of the setup may be closed yet, and its descriptor be used again.
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, before[1]))
         waiting = [socket.create_connection(port, 5) for port in ports]
         begin = processor_seconds(pid)
         time.sleep(2)
