@@ -15,7 +15,7 @@
 #define SORTED_GROUPS 3 /* later rows are in the store when their time comes */
 #define PASSED_MAX 1024 /* rows of flushed databases, by one look */
 
-static struct bytes index_key(struct buf *key, uint64_t deadline, struct bytes meta_row_key)
+struct bytes expire_index_key(struct buf *key, uint64_t deadline, struct bytes meta_row_key)
 {
     buf_reset(key);
     buf_append_u8(key, 'X');
@@ -26,14 +26,14 @@ static struct bytes index_key(struct buf *key, uint64_t deadline, struct bytes m
 
 void expire_index_put(struct keyspace *k, uint64_t deadline, struct bytes meta_row_key)
 {
-    keyspace_row_put(k, index_key(&k->key, deadline, meta_row_key), BYTES_NONE);
+    keyspace_row_put(k, expire_index_key(&k->key, deadline, meta_row_key), BYTES_NONE);
     if (front_put(k, FRONT_DEADLINES, buf_bytes(&k->key)))
         k->front_is_deadline = true;
 }
 
 void expire_index_del(struct keyspace *k, uint64_t deadline, struct bytes meta_row_key)
 {
-    keyspace_row_del(k, index_key(&k->key, deadline, meta_row_key));
+    keyspace_row_del(k, expire_index_key(&k->key, deadline, meta_row_key));
     if (bytes_equal(buf_bytes(&k->key), front_key(k, FRONT_DEADLINES)))
         k->front_is_deadline = false;
 }

@@ -162,13 +162,8 @@ uint64_t graveyard_purged(const struct keyspace *k)
 static void purge_row(struct keyspace *k, const struct grave *g, struct bytes key,
                       struct remains remains)
 {
-    if (remains.due != 0) {
-        buf_reset(&k->key);
-        buf_append_u8(&k->key, 'X');
-        buf_append_be64(&k->key, remains.due);
-        buf_append_bytes(&k->key, bytes_from(key, 1));
-        cache_del(k->cache, buf_bytes(&k->key));
-    }
+    if (remains.due != 0)
+        cache_del(k->cache, expire_index_key(&k->key, remains.due, key));
     const struct grave items = version_grave(remains.version);
     if (remains.version != 0 && !is_buried(k, &items)) {
         uint8_t rows[8];

@@ -111,6 +111,7 @@ void keyspace_note_due(struct keyspace *k, uint32_t db, struct bytes name, uint6
 
 /* The rows of the expiry index: of each key that is due once, or has a field that is, the first
  * time. meta_row_key: db, pos and name are the same bytes there. */
+struct bytes expire_index_key(struct buf *key, uint64_t deadline, struct bytes meta_row_key);
 void expire_index_put(struct keyspace *k, uint64_t deadline, struct bytes meta_row_key);
 void expire_index_del(struct keyspace *k, uint64_t deadline, struct bytes meta_row_key);
 void expire_note_deleted(struct keyspace *k, uint32_t selected, struct bytes name,
