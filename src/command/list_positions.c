@@ -241,6 +241,13 @@ static uint64_t position_from(struct object *list, uint64_t from, enum direction
     return from;
 }
 
+static void read_ahead(struct object *list, enum list_end end)
+{
+    object_read_ahead(list, SPACE_ELEMENT,
+                      bytes_of(list->fields + (end == LIST_LEFT ? FIRST : LAST), sizeof(uint64_t)),
+                      end == LIST_LEFT ? FORWARD : BACKWARD);
+}
+
 void list_drop(struct object *list, enum list_end end)
 {
     const struct ends old = ends_of(list);
@@ -262,6 +269,7 @@ void list_drop(struct object *list, enum list_end end)
         list_fences_cut(list, e.last + 1, dropped);
     }
     set_ends(list, e);
+    read_ahead(list, end);
 }
 
 /* The first one says nothing of the others: a reader may have brought it alone. */
@@ -310,6 +318,7 @@ static void drop_span(struct object *list, enum list_end end, uint64_t count)
         put_be64(first, e.last + 1);
     object_del_span(list, &span);
     set_ends(list, e);
+    read_ahead(list, end);
 }
 
 void list_drop_some(struct object *list, enum list_end end, uint64_t count)

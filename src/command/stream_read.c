@@ -260,6 +260,7 @@ static uint64_t deliver_new(struct exec *x, struct delivery *d, uint64_t so_far)
         }
         count++;
     }
+    object_cursor_read_ahead(&cursor, d->group.number + 1); /* 0: who trims */
     object_cursor_close(&cursor);
     if (count > so_far && !d->no_ack)
         consumer_succeeded(s, d->consumer, keyspace_now(x->keyspace));

@@ -39,6 +39,7 @@ static uint64_t delete_first(struct stream *s, const struct stream_trim *t, uint
         object_del_known(&s->object, SPACE_ENTRY, stream_id_encode(id, key), value);
         deleted++;
     }
+    object_cursor_read_ahead(&cursor, 0);
     object_cursor_close(&cursor);
     return deleted;
 }
@@ -139,5 +140,8 @@ uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
         break;
     }
     buf_clear(&row);
+    uint8_t key[STREAM_ID_SIZE];
+    if (deleted > 0)
+        object_read_ahead(&s->object, SPACE_NODE, stream_id_encode(s->first, key), FORWARD);
     return deleted;
 }

@@ -386,6 +386,7 @@ static void take_members(struct exec *x, struct object *zset, enum direction dir
         if (!is_all)
             object_del_scored(zset, w.subkey);
     }
+    object_cursor_read_ahead(&w.cursor, 0);
     zset_walk_end(&w);
     if (is_all)
         delete_emptied(x, zset, EVENT_ZSET, event);

@@ -521,6 +521,7 @@ static void delete_range(struct object *zset, const struct zset_range *range)
             object_del_scored(zset, object_run_at(&run, i));
     } while (run.count == OBJECT_RUN_MAX);
     object_run_clear(&run);
+    object_cursor_read_ahead(&w.cursor, 0);
     zset_walk_end(&w);
 }
 

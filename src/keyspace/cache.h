@@ -168,6 +168,9 @@ void cache_cursor_seek(struct cache_cursor *cursor, struct bytes from);
 bool cache_cursor_is_near_last(struct cache_cursor *cursor);
 /* The row that it gave is known to be its last: later walks need not pass what lies behind. */
 void cache_cursor_note_last(struct cache_cursor *cursor);
+/* The store's row that it has come to, borrowed until the next step. false: it has none, or does
+ * not read the store. */
+bool cache_cursor_stored_key(const struct cache_cursor *cursor, struct bytes *key);
 /* The next row, borrowed until the next step; false at the end. */
 bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct bytes *value);
 void cache_cursor_close(struct cache_cursor *cursor);

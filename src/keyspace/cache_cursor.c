@@ -452,6 +452,14 @@ static bool below_peek(struct cache_cursor *cursor, struct bytes *key)
     return false;
 }
 
+bool cache_cursor_stored_key(const struct cache_cursor *cursor, struct bytes *key)
+{
+    if (!cursor->below_is_set || !cursor->below_is_valid || cursor->has_image)
+        return false;
+    *key = below_key(cursor);
+    return true;
+}
+
 /* --- merging --------------------------------------------------------------------------------- */
 
 static bool is_nearer(const struct cache_cursor *cursor, struct bytes a, struct bytes b)

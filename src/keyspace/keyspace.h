@@ -194,6 +194,20 @@ bool keyspace_walk_of_keys_may_be_cold(struct keyspace *k, uint32_t db);
 bool keyspace_write_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name,
                                 uint64_t bytes_max);
 
+/* Where a consumer of a large queue goes on in the store's rows [lower, upper). Each of them, and
+ * key, is lower, a big-endian number of 8 bytes, and perhaps more. Borrowed. */
+struct queue_place {
+    struct bytes lower, upper, key;
+    enum direction direction;
+    uint64_t consumer; /* among those of these rows */
+};
+struct queue_watch {
+    void (*tell)(void *context, const struct queue_place *place);
+    void *context;
+};
+/* It is told from within commands (object_read_ahead()), and must not use the keyspace. */
+void keyspace_watch_queues(struct keyspace *k, struct queue_watch watch);
+
 /* --- walks ------------------------------------------------------------------------------------ */
 
 /* pos = slot:14 | siphash:38, 52 bits: where the name stands in the order of keys and SCAN. */

@@ -66,6 +66,7 @@ struct keyspace {
     bool writes_short_rows, deletes_spans;
 
     const struct missing_rows *probe; /* from object_probe_begin() to its end; else NULL */
+    struct queue_watch queue_watch;
     bool is_reading;
     enum due_rule due_rule;
     uint64_t log_clock; /* while reading: a key due by it needs no waiting */

@@ -207,6 +207,12 @@ void object_cursor_close(struct object_cursor *cursor);
  * brings them all. Nothing but the time depends on it. */
 void object_load(struct object *o, uint8_t space, struct bytes from, enum direction direction,
                  uint64_t count);
+/* The object is a queue, whose next commands will most likely go on from this subkey, or from where
+ * the cursor stands: a reader may go ahead. Nothing but the time depends on it. In a space whose
+ * subkeys begin with a number of 8 bytes. consumer: a number of each who has a place of its own. */
+void object_read_ahead(struct object *o, uint8_t space, struct bytes from,
+                       enum direction direction);
+void object_cursor_read_ahead(const struct object_cursor *cursor, uint64_t consumer);
 
 /* Within a probe: looks up the fences that count member at this ordered score. false: one of them
  * is lacking. */

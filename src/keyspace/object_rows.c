@@ -11,6 +11,7 @@
 #define SMALL_COUNT 512
 #define SMALL_BYTES ((uint64_t)32 << 10)
 #define CHUNKS_LOOKED_AT 8 /* of a string, to tell whether it is in memory */
+#define QUEUE_BYTES_MIN ((uint64_t)256 << 10) /* a smaller one is not worth a reader */
 #define LOADED_MIN 8       /* rows: fewer are looked up as fast as a walk begins */
 
 /* The row's key, in memory of the keyspace that holds until the next call. */
@@ -414,6 +415,48 @@ void object_load(struct object *o, uint8_t space, struct bytes from, enum direct
     for (; count > 0 && cache_cursor_next(&cursor.rows, &key, &value); count--)
         cache_take(cache, key, &value, cache_store_version(cache));
     object_cursor_close(&cursor);
+}
+
+/* --- queues ---------------------------------------------------------------------------------- */
+
+void keyspace_watch_queues(struct keyspace *k, struct queue_watch watch)
+{
+    k->queue_watch = watch;
+}
+
+static bool is_watched(const struct object *o)
+{
+    return !object_is_packed(o) && o->items_bytes >= QUEUE_BYTES_MIN &&
+           o->keyspace->queue_watch.tell != NULL && !cache_has_all(o->keyspace->cache);
+}
+
+static void tell_place(const struct object *o, uint8_t space, struct queue_place place)
+{
+    uint8_t lower[ITEM_KEY_SUBKEY], upper[ITEM_KEY_SUBKEY];
+    CHECK(place.key.size >= ITEM_KEY_SUBKEY + sizeof(uint64_t));
+    item_key(lower, o->version, space);
+    item_key(upper, o->version, (uint8_t)(space + 1));
+    place.lower = bytes_of(lower, sizeof(lower));
+    place.upper = bytes_of(upper, sizeof(upper));
+    o->keyspace->queue_watch.tell(o->keyspace->queue_watch.context, &place);
+}
+
+void object_read_ahead(struct object *o, uint8_t space, struct bytes from,
+                       enum direction direction)
+{
+    if (!is_watched(o))
+        return;
+    const struct bytes key = row_key(o, space, from);
+    if (cache_lacks(o->keyspace->cache, key))
+        tell_place(o, space, (struct queue_place){.key = key, .direction = direction});
+}
+
+void object_cursor_read_ahead(const struct object_cursor *cursor, uint64_t consumer)
+{
+    struct queue_place place = {.direction = cursor->direction, .consumer = consumer};
+    if (!cursor->packed && is_watched(cursor->object) &&
+        cache_cursor_stored_key(&cursor->rows, &place.key))
+        tell_place(cursor->object, cursor->space, place);
 }
 
 /* --- whole versions -------------------------------------------------------------------------- */

@@ -41,6 +41,7 @@ static void change_state(struct shard *s)
     s->applied_term = applied.term;
     s->term = MAX(s->term, applied.term);
     flush_open(s);
+    read_ahead_free_all(s);
     s->log_bytes = 0;
     s->expiry_deadline_ms = 0;
     s->expiry_at_us = s->now_us;
@@ -60,7 +61,7 @@ void install_turn(struct shard *s)
 {
     if (s->install.step == INSTALL_DUE && s->committed_count == 0 && s->flush.cut == NULL &&
         s->fetches.busy_count == 0 && s->rehearsals.count == 0 && s->long_count == 0 &&
-        !s->purge.is_surveying) {
+        s->read_ahead.busy_count == 0 && !s->purge.is_surveying) {
         s->install.ok = s->applied_index < s->install.index;
         if (s->install.ok) {
             change_state(s);

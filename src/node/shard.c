@@ -89,6 +89,7 @@ enum status shard_open(const struct shard_options *options, struct shard **shard
     s->applied_index = s->woken_index = applied.index;
     s->applied_term = s->term = applied.term;
     flush_open(s);
+    read_ahead_open(s);
     apply_mark_open(s);
     uint64_t boot, batch;
     if (machine_origin(s->machine, options->self, &boot, &batch) && boot >= options->boot)
@@ -120,6 +121,7 @@ void shard_close(struct shard *s)
     cold_free_all(s);
     fetch_free_all(s);
     rehearse_free_all(s);
+    read_ahead_free_all(s);
     prepare_free_all(s);
     blocked_free_all(s);
     relay_free_all(s);

@@ -58,6 +58,14 @@ struct rehearsals {
     struct sleeps sleeps;
     uint64_t probe_us; /* from then on the next walk is rehearsed, whether walks sleep or not */
 };
+
+#define TRAILS_MAX 128 /* consumers of queues that are followed */
+struct read_ahead {
+    uint32_t ids[TRAILS_MAX];
+    struct trail *trails[TRAILS_MAX];
+    uint32_t count, busy_count, hand;
+};
+
 #define COLD_CHAINS 256
 
 /* One flush at a time (flush.c). */
@@ -161,6 +169,7 @@ struct shard {
 
     struct fetches fetches;
     struct rehearsals rehearsals;
+    struct read_ahead read_ahead;
     struct preparations preparations;
     /* cold.c */
     struct queue cold, cold_ready; /* struct batch, a connection's each: waits for rows; may run */
@@ -323,6 +332,11 @@ void rehearse_read(struct shard *s, const struct request *r, struct record *reco
 void rehearse_entry(struct shard *s, struct committed *entry);
 void rehearse_write(struct shard *s, const struct request *r, struct awaited awaited);
 void rehearse_free_all(struct shard *s);
+
+/* --- read_ahead.c ----------------------------------------------------------------------------- */
+
+void read_ahead_open(struct shard *s);
+void read_ahead_free_all(struct shard *s);
 
 /* --- prepare.c -------------------------------------------------------------------------------- */
 

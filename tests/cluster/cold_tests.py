@@ -4,6 +4,7 @@ import functools
 import os
 import random
 import select
+import time
 from typing import Callable, Iterator
 
 import samples
@@ -246,6 +247,41 @@ def walks_of_writes_are_rehearsed_by_the_readers() -> None:
             is_fetched(node, name, functools.partial(by_turns, name))
 
 
+def a_reader_goes_ahead_of_who_consumes_a_large_queue() -> None:
+    """Each step waits until the readers rest, so nothing depends on who is faster."""
+    def popped(step: int) -> list[bytes]:
+        return [value(i, LARGE_BYTES) for i in range(step * count, (step + 1) * count)]
+
+    def popped_last(step: int) -> list[bytes]:
+        return [value(LARGE - 1 - i, LARGE_BYTES) for i in range(step * count, (step + 1) * count)]
+
+    count, steps = 100, 20
+    consumers: dict[str, Callable[[int], bool]] = {
+        "LPOP": lambda i: client.call("LPOP", "list", count) == popped(i),
+        "RPOP": lambda i: client.call("RPOP", "list", count) == popped_last(i),
+        "BRPOP": lambda i: pipeline(client, [["BRPOP", "list", 0]] * count) == [[b"list", each] for each in popped_last(steps + i)],
+        "ZPOPMIN": lambda i: client.call("ZPOPMIN", "zset", count)[::2] == popped(i),
+        "ZPOPMAX": lambda i: client.call("ZPOPMAX", "zset", count)[::2] == popped_last(i),
+        "XREADGROUP": lambda i: [fields[1] for _, fields in client.call(
+            "XREADGROUP", "GROUP", "g", "c", "COUNT", count, "STREAMS", "stream", ">")[0][1]] == popped(i),
+        "XTRIM": lambda i: client.call("XTRIM", "stream", "MINID", LARGE // 2 + (i + 1) * count + 1) >= count,
+    }
+
+    def consume(name: str, first: int, end: int) -> None:
+        for step in range(first, end):
+            assert consumers[name](step), (name, step)
+            before = None
+            while before != (before := bytes_read(node)):
+                time.sleep(0.01)
+
+    with slow_node(fill_large) as node:
+        client = Client(node.address)
+        client.call("XGROUP", "CREATE", "stream", "g", 0)
+        for name in consumers:
+            consume(name, 0, 3)
+            is_fetched(node, name, functools.partial(consume, name, 3, steps))
+
+
 def others_go_on_beside_a_small_write_that_waits_for_the_disk() -> None:
     with slow_node(fill, read_ms=200) as node:
         writer, other = Client(node.address), Client(node.address)
@@ -343,4 +379,4 @@ TESTS = [the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_a
          keys_that_scripts_and_sort_find_are_left_to_the_readers, a_rehearsed_script_may_call_any_command,
          walks_of_writes_are_rehearsed_by_the_readers, others_go_on_beside_a_small_write_that_waits_for_the_disk,
          members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on,
-         a_worker_reads_the_rows_of_what_was_deleted]
+         a_worker_reads_the_rows_of_what_was_deleted, a_reader_goes_ahead_of_who_consumes_a_large_queue]
