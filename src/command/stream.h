@@ -83,9 +83,11 @@ struct stream_node {
     uint32_t count, deleted;
     struct stream_id before;      /* the node that was last when this one began; may be gone */
     struct bytes names;           /* borrowed from the row, or a buffer */
+    struct bytes row;             /* as it was read, borrowed in the same way */
 };
 /* A new one's before is s->last_node, which it becomes then itself. */
 void stream_node_put(struct stream *s, const struct stream_node *n);
+/* Of a node that was read, and not put since. */
 void stream_node_delete(struct stream *s, const struct stream_node *n);
 /* The node in which entry id is or would be, from a copy of its row. */
 bool stream_node_find(struct stream *s, struct stream_id id, struct stream_node *n,

@@ -247,6 +247,7 @@ static void node_decode(struct bytes subkey, struct bytes value, struct stream_n
     n->deleted = get_le32(bytes_data(value) + 28);
     n->before = stream_id_decode(bytes_of(bytes_data(value) + 32, STREAM_ID_SIZE));
     n->names = bytes_from(value, NODE_SIZE);
+    n->row = value;
 }
 
 void stream_node_put(struct stream *s, const struct stream_node *n)
@@ -323,7 +324,7 @@ void stream_node_delete(struct stream *s, const struct stream_node *n)
     uint8_t key[STREAM_ID_SIZE];
     struct buf row = {0};
     struct stream_node before;
-    object_del(&s->object, SPACE_NODE, stream_id_encode(n->first, key));
+    object_del_known(&s->object, SPACE_NODE, stream_id_encode(n->first, key), n->row);
     CHECK(s->node_count > 0);
     s->node_count--;
     if (stream_id_compare(n->first, s->last_node) != 0)
