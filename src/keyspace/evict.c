@@ -30,6 +30,10 @@ struct evictor {
     struct candidate *candidates; /* ROWS_MAX */
     uint32_t count;
     uint64_t seen_bytes;
+    uint32_t rows_left; /* of this choice's walks */
+    const struct missing_rows *missing;
+    uint32_t lacking, lacking_max; /* rows that this choice has told of, and has not got */
+    uint32_t told_rows;            /* of the index, that the choice before has come over so */
 };
 
 struct evictor *evictor_new(void)
@@ -48,6 +52,12 @@ void evictor_free(struct evictor *e)
     buf_clear(&e->chosen);
     free(e->candidates);
     free(e);
+}
+
+void evictor_tell_missing(struct evictor *e, const struct missing_rows *missing, uint32_t rows_max)
+{
+    e->missing = missing;
+    e->lacking_max = rows_max;
 }
 
 static void count_keys(const struct keyspace *k, uint64_t *keys, uint64_t *with_deadline)
@@ -126,20 +136,54 @@ static bool look_in_memory(struct evictor *e, struct keyspace *k, struct evict_r
 
 static void forget_candidates(struct evictor *e)
 {
-    e->count = 0;
+    e->count = e->lacking = 0;
     e->seen_bytes = 0;
     buf_reset(&e->names);
 }
 
-/* The key that a row of the index leads to, in k's scratch; false: its database was flushed. */
-static bool follow_index(struct keyspace *k, struct bytes row, struct bytes *key,
-                         struct bytes *value)
+static bool is_left_to_readers(struct evictor *e, struct keyspace *k, struct bytes key)
 {
+    if (e->missing == NULL || e->told_rows > 0 || !cache_lacks(k->cache, key))
+        return false;
+    e->missing->tell(e->missing->context, key);
+    return cache_lacks(k->cache, key);
+}
+
+/* Notes the key that a row of the index leads to; one that is lacking counts as an average one. */
+static void follow_index(struct evictor *e, struct keyspace *k, struct evict_rule rule,
+                         struct bytes row)
+{
+    uint64_t keys, with_deadline;
+    struct bytes value;
     buf_reset(&k->scratch);
     buf_append_u8(&k->scratch, 'K');
-    buf_append_bytes(&k->scratch, bytes_from(row, 9));
-    *key = buf_bytes(&k->scratch);
-    return cache_get(k->cache, *key, value);
+    buf_append_bytes(&k->scratch, bytes_from(row, EXPIRY_KEY_DB));
+    const struct bytes key = buf_bytes(&k->scratch);
+    if (is_left_to_readers(e, k, key)) {
+        count_keys(k, &keys, &with_deadline);
+        e->seen_bytes += keyspace_used_bytes(k) / keys;
+        e->lacking++;
+    } else if (cache_get(k->cache, key, &value)) {
+        note(e, k, rule, key, value);
+    }
+}
+
+static bool wants_more(const struct evictor *e, uint64_t bytes)
+{
+    return e->rows_left > 0 && e->seen_bytes < bytes &&
+           (e->lacking == 0 || e->lacking < e->lacking_max);
+}
+
+/* The next look goes on from here, in either table. */
+static void read_ahead(struct keyspace *k, const struct cache_cursor *cursor)
+{
+    struct queue_place place = {.direction = FORWARD};
+    if (k->queue_watch.tell == NULL || !cache_cursor_stored_key(cursor, &place.key))
+        return;
+    const uint8_t behind = (uint8_t)(bytes_data(place.key)[0] + 1);
+    place.lower = bytes_of(place.key.data, 1);
+    place.upper = bytes_of(&behind, 1);
+    k->queue_watch.tell(k->queue_watch.context, &place);
 }
 
 /* Walks [from, to); true: it came to the end. Else place is where the next look begins. */
@@ -152,18 +196,20 @@ static bool look(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
     bool is_there = true;
     cache_cursor_open(k->cache, &cursor, from, to, FORWARD);
     cache_cursor_set_steps(&cursor, ROWS_MAX);
-    for (uint32_t rows = 0; rows < ROWS_MAX && e->count < ROWS_MAX && e->seen_bytes < bytes;
-         rows++) {
+    for (; wants_more(e, bytes); e->rows_left--) {
         is_there = cache_cursor_next(&cursor, &key, &value);
         if (!is_there)
             break;
         const bool is_index = bytes_data(key)[0] == 'X';
-        const uint32_t db = get_be32(bytes_data(key) + (is_index ? 9 : 1));
         buf_reset(&e->place);
         buf_append_bytes(&e->place, key);
         buf_append_u8(&e->place, 0); /* the first key behind it */
-        if (keyspace_database_of(k, db, &selected) != NULL &&
-            (!is_index || follow_index(k, key, &key, &value)))
+        if (keyspace_database_of(k, is_index ? expiry_key_db(key) : meta_key_db(key), &selected) ==
+            NULL)
+            continue;
+        if (is_index)
+            follow_index(e, k, rule, key);
+        else
             note(e, k, rule, key, value);
     }
     const bool is_paused = !is_there && cursor.is_paused;
@@ -171,25 +217,35 @@ static bool look(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
         buf_reset(&e->place);
         buf_append_bytes(&e->place, cursor.place);
     }
+    read_ahead(k, &cursor);
     cache_cursor_close(&cursor);
     return !is_there && !is_paused;
 }
 
-/* From where the last look ended, round to there. */
+/* From where the last look ended, round to there. One that lacked rows is made again. */
 static void look_round(struct evictor *e, struct keyspace *k, struct evict_rule rule,
                        uint64_t bytes, char table)
 {
     const uint8_t first = (uint8_t)table, behind = (uint8_t)(table + 1);
     const struct bytes start = bytes_of(&first, 1), end = bytes_of(&behind, 1);
+    const uint32_t rows_max = e->told_rows > 0 ? e->told_rows : ROWS_MAX;
     struct buf began = {0};
     if (rule.order != EVICT_SOONEST && bytes_has_prefix(buf_bytes(&e->place), start))
         buf_append_bytes(&began, buf_bytes(&e->place));
     else
         buf_append_bytes(&began, table == 'X' ? front_key(k, FRONT_DEADLINES) : start);
+    e->rows_left = rows_max;
     if (look(e, k, rule, bytes, buf_bytes(&began), end)) {
         buf_reset(&e->place);
         if (rule.order != EVICT_SOONEST)
             look(e, k, rule, bytes, start, buf_bytes(&began));
+    }
+    e->told_rows = 0;
+    if (e->lacking > 0) {
+        e->told_rows = rows_max - e->rows_left;
+        forget_candidates(e);
+        buf_reset(&e->place);
+        buf_append_bytes(&e->place, buf_bytes(&began));
     }
     buf_clear(&began);
 }
@@ -223,10 +279,13 @@ uint64_t evictor_choose(struct evictor *e, struct keyspace *k, struct evict_rule
     const bool samples = rule.order == EVICT_UNUSED || rule.order == EVICT_RARE;
     const uint64_t wanted = samples ? bytes * SAMPLES : bytes;
     forget_candidates(e);
+    e->rows_left = ROWS_MAX;
     if (by_index || !look_in_memory(e, k, rule, wanted)) {
         forget_candidates(e);
         look_round(e, k, rule, wanted, by_index ? 'X' : 'K');
     }
+    if (samples && e->rows_left == 0) /* the look ended early: the warmer part stays still */
+        bytes = MIN(bytes, e->seen_bytes / SAMPLES);
     if (samples)
         qsort(e->candidates, e->count, sizeof(*e->candidates), compare_candidates);
     buf_reset(&e->chosen);

@@ -176,7 +176,7 @@ static void note_phases(struct shard *s, uint64_t began_us, uint64_t ended_us)
 bool apply_is_due(const struct shard *s)
 {
     return s->committed_count > 0 && s->committed[s->committed_first].missing_rows == 0 &&
-           !cache_is_pressed(s->cache);
+           !cache_is_pressed(s->cache) && !eviction_holds_apply(s);
 }
 
 /* The rows that were fetched for the next entry may tell of others: those of elements. */

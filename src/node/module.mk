@@ -49,6 +49,12 @@ tests_unit_test_read_ahead_SOURCES = tests/unit/test_read_ahead.c tests/unit/col
 tests_unit_test_read_ahead_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_read_ahead_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/test_cold_eviction
+tests_unit_test_cold_eviction_SOURCES = tests/unit/test_cold_eviction.c tests/unit/cold_world.h \
+	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
+tests_unit_test_cold_eviction_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_cold_eviction_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/test_prepare
 tests_unit_test_prepare_SOURCES = tests/unit/test_prepare.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h

@@ -68,6 +68,13 @@ struct read_ahead {
 
 #define COLD_CHAINS 256
 
+/* Keys that a choice of victims waits for (eviction.c). */
+struct eviction_fetch {
+    uint32_t jobs, quick_rows;
+    uint64_t used_min; /* bytes of the databases: the fewest at a choice, under these settings */
+    bool holds_apply;
+};
+
 /* One flush at a time (flush.c). */
 struct flush {
     struct job job;
@@ -186,6 +193,7 @@ struct shard {
 
     /* eviction.c */
     struct evictor *evictor;
+    struct eviction_fetch eviction_fetch;
     uint64_t evicting_bytes; /* chosen, and not applied yet */
     uint64_t eviction_at_us, eviction_settings; /* the last: the version that it goes by */
 
@@ -375,6 +383,7 @@ uint64_t expiry_due_us(const struct shard *s);
 /* --- eviction.c ------------------------------------------------------------------------------- */
 
 void eviction_turn(struct shard *s);
+bool eviction_holds_apply(const struct shard *s);
 /* A batch that frees so many was applied or dropped. */
 void eviction_ended(struct shard *s, uint64_t bytes);
 

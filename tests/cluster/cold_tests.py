@@ -47,6 +47,12 @@ def is_fetched(node: Node, what: str, do: Callable[[], object]) -> None:
     assert main < everybody / 5, "%s: the main thread read %d of %d bytes" % (what, main, everybody)
 
 
+def let_readers_rest(node: Node) -> None:
+    before = None
+    while before != (before := bytes_read(node)):
+        time.sleep(0.01)
+
+
 def pipeline(client: Client, requests: list[list[object]]) -> list[object]:
     for words in requests:
         client.send(*words)
@@ -270,9 +276,7 @@ def a_reader_goes_ahead_of_who_consumes_a_large_queue() -> None:
     def consume(name: str, first: int, end: int) -> None:
         for step in range(first, end):
             assert consumers[name](step), (name, step)
-            before = None
-            while before != (before := bytes_read(node)):
-                time.sleep(0.01)
+            let_readers_rest(node)
 
     with slow_node(fill_large) as node:
         client = Client(node.address)
@@ -341,6 +345,31 @@ def a_worker_reads_the_rows_of_what_was_deleted() -> None:
         assert sorted(client.call("SMEMBERS", "set")) == sorted(value(i, 200) for i in range(ROWS))
 
 
+def the_readers_fetch_the_keys_that_may_be_evicted() -> None:
+    def fill_timed(client: Client) -> None:
+        for first in range(0, LARGE, 500):
+            pipeline(client, [["SET", i, value(i, 1000), "EX", 100000 + i] for i in range(first, first + 500)])
+        client.call("SAVE")
+
+    def used() -> int:
+        return int(node.info("memory")["used_memory_dataset"])
+
+    def evict(policy: str, steps: int) -> None:
+        for _ in range(steps):
+            limit = used() - 50000
+            node.call("CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", limit)
+            wait_for("nothing is evicted", functools.partial(lambda most: used() <= most, limit))
+            let_readers_rest(node)
+
+    with slow_node(fill_timed) as node:
+        node.call("EXISTS", *range(LARGE - ASKED, LARGE))  # the node learns that its disk is slow
+        is_fetched(node, "by the index", lambda: evict("volatile-ttl", 10))
+        gone = LARGE - node.call("DBSIZE")
+        assert node.call("EXISTS", *range(gone)) == 0
+        evict("allkeys-lru", 3)
+        is_fetched(node, "by a walk", lambda: evict("allkeys-lru", 10))
+
+
 def all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on() -> None:
     need_read_counts()
     with Cluster(3, namespaces=False, options=["--cache-size", "32mb"]) as cluster:
@@ -379,4 +408,5 @@ TESTS = [the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_a
          keys_that_scripts_and_sort_find_are_left_to_the_readers, a_rehearsed_script_may_call_any_command,
          walks_of_writes_are_rehearsed_by_the_readers, others_go_on_beside_a_small_write_that_waits_for_the_disk,
          members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on,
-         a_worker_reads_the_rows_of_what_was_deleted, a_reader_goes_ahead_of_who_consumes_a_large_queue]
+         a_worker_reads_the_rows_of_what_was_deleted, a_reader_goes_ahead_of_who_consumes_a_large_queue,
+         the_readers_fetch_the_keys_that_may_be_evicted]
