@@ -223,6 +223,10 @@ void cache_set_fresh_version(struct cache *c, uint64_t version);
 /* From now on the turns read the store, if all of it fits: what is not in memory is known not to be
  * there then. To be called when there is time; it takes a processor's tenth for some seconds. */
 void cache_warm(struct cache *c);
+/* Where that goes on, borrowed until the next turn. false: it is not under way. */
+bool cache_warm_place(const struct cache *c, struct bytes *key);
+/* While it is held, the turns read nothing for it. */
+void cache_warm_hold(struct cache *c, bool is_held);
 
 /* End of a turn of the data loop: evicts, and does a slice of the work that a flush left. */
 void cache_turn(struct cache *c);

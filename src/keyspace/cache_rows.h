@@ -112,6 +112,7 @@ struct cache {
     enum { WARM_NOT_YET, WARM_READING, WARM, WARM_NEVER } warmth; /* WARM: the notes count */
     bool has_evicted;       /* rows that are in the store; since the cache was made or reset */
     struct buf warm_from;   /* WARM_READING: the next row of the store */
+    bool is_warming_held;
     uint32_t absent[1024];  /* hashes of rows that were looked for in vain */
     size_t hand;            /* the clock's: a bucket */
     uint64_t lap;

@@ -65,9 +65,21 @@ void cache_warm(struct cache *c)
         c->warmth = WARM_READING;
 }
 
+bool cache_warm_place(const struct cache *c, struct bytes *key)
+{
+    *key = buf_bytes(&c->warm_from);
+    return c->warmth == WARM_READING;
+}
+
+void cache_warm_hold(struct cache *c, bool is_held)
+{
+    c->is_warming_held = is_held;
+}
+
 void cache_warm_some(struct cache *c)
 {
-    read_some(c, WARM_PER_TURN);
+    if (!c->is_warming_held)
+        read_some(c, WARM_PER_TURN);
 }
 
 bool cache_store_may_have(const struct cache *c, uint32_t hash)

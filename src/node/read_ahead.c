@@ -1,9 +1,10 @@
 /* read_ahead.c -- a reader goes ahead of the consumers of large queues, so that their next writes
  * find the store's blocks in memory. A rehearsal cannot: it knows a queue as it was last flushed.
+ * The search for keys to evict, and the filling of the cache after a start, are such consumers too.
  *
- *     ... consumed ... | mark ... the last window ... ahead | ... on the disk
+ *     ... consumed ... | mark ... the last stretch ... ahead | ... on the disk
  *
- * A consumer that passes the mark has the next window read; it is twice as large if the last one
+ * A consumer that passes the mark has the next stretch read; it is twice as large if the last one
  * came too late. No row is handed over, and errors are left to who needs the rows. */
 
 #include "node/shard_internal.h"
@@ -16,8 +17,8 @@
 #include "kv/state_store.h"
 
 #define BUSY_MAX 4 /* the other readers stay free for entries that wait */
-#define WINDOW_MIN ((size_t)64 << 10) /* bytes of keys and values */
-#define WINDOW_MAX ((size_t)2 << 20)
+#define STRETCH_MIN ((size_t)64 << 10) /* bytes of keys and values */
+#define STRETCH_MAX ((size_t)2 << 20)
 #define SAMPLE_BYTES ((size_t)16 << 10)
 #define RUN_MAX_US 1000000 /* a flush may wait for its snapshot */
 
@@ -28,7 +29,7 @@ struct trail {
     struct kv *kv;
     struct buf lower, upper, mark, ahead;
     enum direction direction;
-    size_t window;
+    size_t stretch;
     uint64_t store_version, began_us;
     bool is_busy, is_late, is_at_end;
 };
@@ -62,8 +63,9 @@ static size_t row_size(const struct kv_iterator *i)
 static void walk(struct trail *t, struct kv *state, size_t bytes)
 {
     const bool is_forward = t->direction == FORWARD;
-    struct kv_iterator *i =
-        kv_iterate_near(state, (struct kv_range){buf_bytes(&t->lower), buf_bytes(&t->upper)});
+    const struct kv_range range = {buf_bytes(&t->lower), buf_bytes(&t->upper)};
+    /* The whole store would fill the cache of blocks for nothing: the system's memory will do. */
+    struct kv_iterator *i = (range.to.size == 0 ? kv_iterate_once : kv_iterate_near)(state, range);
     bool is_row = (is_forward ? kv_iterator_seek : kv_iterator_seek_back)(i, buf_bytes(&t->ahead));
     for (size_t read = 0; is_row && read < bytes && is_wanted(t);) {
         read += row_size(i);
@@ -80,13 +82,13 @@ static uint64_t number_of(const struct trail *t, const struct buf *key)
     return get_be64(buf_data(key) + t->lower.size);
 }
 
-/* RocksDB reads forward in large pieces, but backward block by block. So the rest of the window is
+/* RocksDB reads forward in large pieces, but backward block by block. So the rest of the stretch is
  * read forward, from where it would begin if all rows lay as densely as those from the mark to
  * ahead. false: they lie much denser, or tell nothing. */
 static bool leap_back(struct trail *t, struct kv *state)
 {
     const uint64_t end = number_of(t, &t->ahead), span = number_of(t, &t->mark) - end;
-    const uint64_t times = t->window / SAMPLE_BYTES - 1;
+    const uint64_t times = t->stretch / SAMPLE_BYTES - 1;
     if (span == 0)
         return false;
     struct buf from = {0};
@@ -95,7 +97,7 @@ static bool leap_back(struct trail *t, struct kv *state)
     struct kv_iterator *i =
         kv_iterate_near(state, (struct kv_range){buf_bytes(&from), buf_bytes(&t->ahead)});
     bool is_row = kv_iterator_first(i);
-    for (size_t read = 0; is_row && read < 2 * t->window && is_wanted(t);) {
+    for (size_t read = 0; is_row && read < 2 * t->stretch && is_wanted(t);) {
         read += row_size(i);
         is_row = kv_iterator_next(i);
     }
@@ -114,9 +116,9 @@ static void work(struct job *job)
     if (state == NULL)
         return;
     t->began_us = t->shard->o.clock.boot_us(t->shard->o.clock.context);
-    walk(t, state, t->direction == FORWARD ? t->window : SAMPLE_BYTES);
+    walk(t, state, t->direction == FORWARD ? t->stretch : SAMPLE_BYTES);
     if (t->direction == BACKWARD && !t->is_at_end && !leap_back(t, state))
-        walk(t, state, t->window - SAMPLE_BYTES);
+        walk(t, state, t->stretch - SAMPLE_BYTES);
     kv_close(state);
 }
 
@@ -141,25 +143,32 @@ static void submit(struct shard *s, struct trail *t)
 }
 
 /* Nothing is read for a consumer that comes once. */
-static void begin(struct shard *s, struct trail *t, const struct queue_place *place, size_t window)
+static void begin(struct shard *s, struct trail *t, const struct queue_place *place, size_t stretch)
 {
     set_key(&t->lower, place->lower);
     set_key(&t->upper, place->upper);
     set_key(&t->mark, place->key);
     set_key(&t->ahead, place->key);
     t->direction = place->direction;
-    t->window = MAX(window, WINDOW_MIN);
+    t->stretch = MAX(stretch, STRETCH_MIN);
     t->store_version = cache_store_version(s->cache);
     t->is_late = t->is_at_end = false;
 }
 
-/* Two consumers with one id cost each other time, nothing else. NULL: it has just got a trail. */
+static bool is_of(const struct trail *t, const struct queue_place *place)
+{
+    return t->direction == place->direction && bytes_equal(buf_bytes(&t->lower), place->lower);
+}
+
+/* NULL: nothing is to be read. */
 static struct trail *trail_of(struct shard *s, const struct queue_place *place)
 {
     struct read_ahead *all = &s->read_ahead;
-    const uint32_t id = crc32c((uint32_t)place->consumer * 2 + place->direction, place->lower);
+    if (!fetch_may_begin(s))
+        return NULL;
+    const uint32_t id = crc32c((uint32_t)place->consumer, place->lower);
     size_t at = 0;
-    while (at < all->count && all->ids[at] != id)
+    while (at < all->count && !(all->ids[at] == id && is_of(all->trails[at], place)))
         at++;
     if (at < all->count)
         return all->trails[at];
@@ -175,12 +184,8 @@ static struct trail *trail_of(struct shard *s, const struct queue_place *place)
     return NULL;
 }
 
-static void follow(void *context, const struct queue_place *place)
+static void follow(struct shard *s, struct trail *t, const struct queue_place *place)
 {
-    struct shard *s = context;
-    struct trail *t = fetch_may_begin(s) ? trail_of(s, place) : NULL;
-    if (t == NULL)
-        return;
     const bool is_past_mark = is_beyond(t, place->key, &t->mark);
     if (t->is_busy) {
         t->is_late = t->is_late || is_past_mark;
@@ -188,7 +193,7 @@ static void follow(void *context, const struct queue_place *place)
     }
     /* The store's files are others then, and the consumer may have gone back. */
     if (t->store_version != cache_store_version(s->cache)) {
-        begin(s, t, place, t->window / 2);
+        begin(s, t, place, t->stretch / 2);
         return;
     }
     if (!is_past_mark || t->is_at_end || s->read_ahead.busy_count == BUSY_MAX)
@@ -197,14 +202,31 @@ static void follow(void *context, const struct queue_place *place)
     if (is_overtaken)
         set_key(&t->ahead, place->key);
     if (is_overtaken || t->is_late)
-        t->window = MIN(2 * t->window, WINDOW_MAX);
+        t->stretch = MIN(2 * t->stretch, STRETCH_MAX);
     set_key(&t->mark, buf_bytes(&t->ahead));
     submit(s, t);
 }
 
+static void tell(void *context, const struct queue_place *place)
+{
+    struct trail *t = trail_of(context, place);
+    if (t != NULL)
+        follow(context, t, place);
+}
+
+/* Nobody waits for this consumer, so it waits for its reader. */
+void read_ahead_of_warming(struct shard *s)
+{
+    struct queue_place place = {.direction = FORWARD};
+    struct trail *t = cache_warm_place(s->cache, &place.key) ? trail_of(s, &place) : NULL;
+    if (t != NULL)
+        follow(s, t, &place);
+    cache_warm_hold(s->cache, t != NULL && t->is_busy && t->is_late);
+}
+
 void read_ahead_open(struct shard *s)
 {
-    keyspace_watch_queues(s->keyspace, (struct queue_watch){follow, s});
+    keyspace_watch_queues(s->keyspace, (struct queue_watch){tell, s});
 }
 
 void read_ahead_free_all(struct shard *s)

@@ -374,6 +374,7 @@ uint64_t shard_turn(struct shard *s)
     relay_tell_taken(s);
     flush_turn(s);
     shrink_turn(s);
+    read_ahead_of_warming(s);
     cache_turn(s->cache);
     arena_reset(&s->arena);
     return due_us(s);

@@ -344,6 +344,7 @@ void rehearse_free_all(struct shard *s);
 /* --- read_ahead.c ----------------------------------------------------------------------------- */
 
 void read_ahead_open(struct shard *s);
+void read_ahead_of_warming(struct shard *s);
 void read_ahead_free_all(struct shard *s);
 
 /* --- prepare.c -------------------------------------------------------------------------------- */

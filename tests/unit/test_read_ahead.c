@@ -52,8 +52,8 @@ static void begin(struct sw_world *w)
     forget_rows(w);
 }
 
-/* How many windows were read for it. */
-static uint32_t windows_of(struct sw_world *w, const char *text)
+/* How many stretches were read for it. */
+static uint32_t stretches_of(struct sw_world *w, const char *text)
 {
     struct sw_request r = {.slot.owner = "x"};
     uint32_t count = 0;
@@ -66,16 +66,16 @@ static uint32_t windows_of(struct sw_world *w, const char *text)
     return count;
 }
 
-static uint32_t windows_of_many(struct sw_world *w, const char *text)
+static uint32_t stretches_of_many(struct sw_world *w, const char *text)
 {
     uint32_t count = 0;
     for (int i = 0; i < STEPS; i++)
-        count += windows_of(w, text);
+        count += stretches_of(w, text);
     return count;
 }
 
-/* Windows begin with 128 KiB, and 800 KB are consumed. */
-static void each_consumer_has_a_few_windows_read(void **state)
+/* Stretches begin with 128 KiB, and 800 KB are consumed. */
+static void each_consumer_has_a_few_stretches_read(void **state)
 {
     (void)state;
     static const char *const consumers[] = {
@@ -92,9 +92,9 @@ static void each_consumer_has_a_few_windows_read(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(consumers); i++) {
         struct sw_world w;
         begin(&w);
-        const uint32_t count = windows_of_many(&w, consumers[i]);
+        const uint32_t count = stretches_of_many(&w, consumers[i]);
         if (count < 3 || count > 12)
-            fail_msg("%s: %u windows", consumers[i], count);
+            fail_msg("%s: %u stretches", consumers[i], count);
         assert_int_equal(keyspace_digest(shard_keyspace(w.shard)), sw_replay_digest(&w));
         sw_clear(&w);
     }
@@ -105,14 +105,14 @@ static void nothing_is_read_for_one_pop_a_small_list_or_a_stack(void **state)
     (void)state;
     struct sw_world w;
     begin(&w);
-    assert_int_equal(windows_of(&w, "LPOP l"), 0);
-    assert_int_equal(windows_of(&w, "ZPOPMIN z"), 0);
-    assert_int_equal(windows_of_many(&w, "LPOP small 10"), 0);
+    assert_int_equal(stretches_of(&w, "LPOP l"), 0);
+    assert_int_equal(stretches_of(&w, "ZPOPMIN z"), 0);
+    assert_int_equal(stretches_of_many(&w, "LPOP small 10"), 0);
     for (int i = 0; i < STEPS; i++) {
-        assert_int_equal(windows_of(&w, "LPUSH l a b"), 0);
-        assert_int_equal(windows_of(&w, "LPOP l 2"), 0);
-        assert_int_equal(windows_of(&w, "ZADD z 0 a 0 b"), 0);
-        assert_in_range(windows_of(&w, "ZPOPMIN z 2"), 0, i == 0);
+        assert_int_equal(stretches_of(&w, "LPUSH l a b"), 0);
+        assert_int_equal(stretches_of(&w, "LPOP l 2"), 0);
+        assert_int_equal(stretches_of(&w, "ZADD z 0 a 0 b"), 0);
+        assert_in_range(stretches_of(&w, "ZPOPMIN z 2"), 0, i == 0);
     }
     sw_clear(&w);
 }
@@ -123,13 +123,13 @@ static void a_group_that_was_set_back_is_followed_again_after_a_flush(void **sta
     static const char read[] = "XREADGROUP GROUP g c COUNT 10 STREAMS x >";
     struct sw_world w;
     begin(&w);
-    const uint32_t count = windows_of_many(&w, read);
+    const uint32_t count = stretches_of_many(&w, read);
     write_now(&w, "XGROUP SETID x g 0");
     w.holds_fetches = false;
     assert_false(shard_flush(w.shard));
     sw_settle(&w);
     w.holds_fetches = true;
-    assert_in_range(windows_of_many(&w, read), 2, count);
+    assert_in_range(stretches_of_many(&w, read), 2, count);
     sw_clear(&w);
 }
 
@@ -174,13 +174,40 @@ static void few_readers_are_taken_and_a_snapshot_waits_for_them(void **state)
     sw_clear(&w);
 }
 
+static uint64_t cached_rows(const struct sw_world *w)
+{
+    struct cache_stats stats;
+    cache_stats(w->shard->cache, &stats);
+    return stats.rows;
+}
+
+static void the_cache_is_filled_no_faster_than_its_reader_goes(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    w.now_us = w.shard->warm_us;
+    turns(&w);
+    const uint64_t rows = cached_rows(&w);
+    assert_in_range(rows, 1, ELEMENTS);
+    assert_int_equal(w.fetch_count, 1);
+    turns(&w);
+    assert_int_equal(cached_rows(&w), rows);
+    for (int i = 0; i < 100 && !cache_has_all(w.shard->cache); i++)
+        fetch_all(&w);
+    assert_true(cache_has_all(w.shard->cache));
+    fetch_all(&w);
+    sw_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_consumer_has_a_few_windows_read),
+        cmocka_unit_test(each_consumer_has_a_few_stretches_read),
         cmocka_unit_test(nothing_is_read_for_one_pop_a_small_list_or_a_stack),
         cmocka_unit_test(a_group_that_was_set_back_is_followed_again_after_a_flush),
         cmocka_unit_test(few_readers_are_taken_and_a_snapshot_waits_for_them),
+        cmocka_unit_test(the_cache_is_filled_no_faster_than_its_reader_goes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
