@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
+#include "kv/kv_rocks_back.h"
 #include "kv/kv_rocks_internal.h"
 
 /* A move past more starts than these went over deleted rows: of the rest only the last is looked
@@ -41,6 +42,7 @@ struct rocks_iterator {
     uint64_t ranges_passed; /* deleted ranges, by the thread, when last looked at */
     enum { AT_EDGE, AT_KEY, AT_ROW } at; /* what the last move went from; the last: and behind it */
     struct buf at_key;
+    struct rocks_back back;
 };
 
 /* Deleted ranges that all iterators of this thread have passed, as often as a level was. */
@@ -139,6 +141,7 @@ void rocks_iterator_free(struct kv_iterator *base)
     buf_clear(&i->from);
     buf_clear(&i->to);
     buf_clear(&i->at_key);
+    rocks_back_clear(&i->back);
     atomic_fetch_sub(&i->kv->iterators, 1);
     free(i);
 }
@@ -390,7 +393,10 @@ bool rocks_prev(struct kv_iterator *base)
 {
     struct rocks_iterator *i = iterator_of(base);
     CHECK(rocksdb_iter_valid(i->rows));
-    begin_move(i, AT_ROW, rocks_key(base));
+    const struct bytes key = rocks_key(base);
+    rocks_back_step(&i->back, i->kv->db, buf_bytes(&i->from), key,
+                    key.size + rocks_value(base).size);
+    begin_move(i, AT_ROW, key);
     rocksdb_iter_prev(i->rows);
     return end_move(i, settle_backward(i), false);
 }

@@ -5,6 +5,7 @@ libkv_a_SOURCES = \
 	%D%/disk.h %D%/disk.c %D%/kv.h %D%/kv.c %D%/kv_backend.h \
 	%D%/disk_real.c %D%/kv_rocks_options.h %D%/kv_rocks_options.c \
 	%D%/kv_rocks_internal.h %D%/kv_rocks.c %D%/kv_rocks_walk.c %D%/kv_rocks_snapshot.c \
+	%D%/kv_rocks_back.h %D%/kv_rocks_back.c \
 	%D%/kv_rocks_starts.h %D%/kv_rocks_starts.c %D%/wal_fill.h %D%/wal_fill.c \
 	%D%/trash.h %D%/trash.c %D%/kv_window.h %D%/kv_window.c %D%/kv_windows.h %D%/kv_windows.c \
 	%D%/tree.h %D%/tree.c %D%/kv_mem.h %D%/kv_mem_internal.h %D%/kv_mem.c %D%/kv_mem_disk.c \
@@ -65,3 +66,8 @@ utils_bench_connect_CFLAGS = $(AM_CFLAGS) $(OPENSSL_CFLAGS)
 utils_bench_connect_LDADD = libbase.a $(OPENSSL_LIBS)
 utils_bench_log_bench_SOURCES = utils/bench/log_bench.c
 utils_bench_log_bench_LDADD = libkv.a libbase.a $(ROCKSDB_LIBS)
+
+check_PROGRAMS += tests/unit/test_kv_back
+tests_unit_test_kv_back_SOURCES = tests/unit/test_kv_back.c tests/unit/kv_place.h
+tests_unit_test_kv_back_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(ROCKSDB_CFLAGS)
+tests_unit_test_kv_back_LDADD = $(KV_TEST_LIBS)
