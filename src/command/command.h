@@ -103,7 +103,7 @@ struct exec {
     struct wish *block;             /* block.h; NULL: it may not wait */
     bool in_exec, in_script;
     bool leaves_unused;              /* CLIENT NO-TOUCH: keys that it looks at */
-    const struct exec *script;       /* in_script: the one that runs the script */
+    const struct exec *script;       /* the one that runs, or rehearses, the script; or NULL */
     uint32_t user;                   /* whose request it is */
     uint32_t level;                  /* feature level at this place of the log (machine/entry.h) */
     bool lacks_level;                /* an option was met that is there from a higher one on */

@@ -620,6 +620,7 @@ const struct command geo_commands[] = {
     {.name = "geosearchstore", .run = geosearchstore, .arity = -8,
      .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_OW | KEY_UPDATE), KEY(2, KEY_RO | KEY_ACCESS)},
+     .reads_like = "geosearch $2+", .reads_much = true,
      .acl = ACL_GEO, .group = "geo", .since = "6.2.0", .complexity = "O(N+log(M))",
      .makes_much = 1,
      .summary = "Stores the places within a circle or box."},

@@ -245,7 +245,7 @@ static void read_ahead(struct object *list, enum list_end end)
 {
     object_read_ahead(list, SPACE_ELEMENT,
                       bytes_of(list->fields + (end == LIST_LEFT ? FIRST : LAST), sizeof(uint64_t)),
-                      end == LIST_LEFT ? FORWARD : BACKWARD);
+                      end == LIST_LEFT ? FORWARD : BACKWARD, 0);
 }
 
 void list_drop(struct object *list, enum list_end end)

@@ -57,6 +57,23 @@ struct stream_group {
     int64_t tally;
 };
 
+/* A group's consumers of entries, for object_read_ahead(); 0 is who trims. */
+enum group_reads { GROUP_READS_NEW = 1, GROUP_READS_PENDING };
+static inline uint64_t group_reader(const struct stream_group *g, enum group_reads what)
+{
+    return 2 * g->number + what;
+}
+
+/* stream_entry(), in a walk of the group's pending entries. */
+static inline bool group_entry(struct stream *s, const struct stream_group *g, struct stream_id id,
+                               struct bytes *value)
+{
+    uint8_t key[STREAM_ID_SIZE];
+    object_read_ahead(&s->object, SPACE_ENTRY, stream_id_encode(id, key), FORWARD,
+                      group_reader(g, GROUP_READS_PENDING));
+    return stream_entry(s, id, value);
+}
+
 #define CONSUMER_NEVER_ACTIVE (-1)
 
 struct stream_consumer {

@@ -396,7 +396,7 @@ static void claim_range(struct exec *x, struct auto_claim *a)
             break;
         }
         const struct stream_pending old = p;
-        if (!stream_entry(c->stream, p.id, &entry)) {
+        if (!group_entry(c->stream, c->group, p.id, &entry)) {
             buf_append_bytes(&a->gone, stream_id_encode(p.id, key));
             drop_gone(c, &p);
             left--;

@@ -260,7 +260,7 @@ static uint64_t deliver_new(struct exec *x, struct delivery *d, uint64_t so_far)
         }
         count++;
     }
-    object_cursor_read_ahead(&cursor, d->group.number + 1); /* 0: who trims */
+    object_cursor_read_ahead(&cursor, group_reader(&d->group, GROUP_READS_NEW));
     object_cursor_close(&cursor);
     if (count > so_far && !d->no_ack)
         consumer_succeeded(s, d->consumer, keyspace_now(x->keyspace));
@@ -278,7 +278,7 @@ static uint64_t deliver_again(struct exec *x, struct delivery *d, struct stream_
     pending_walk(&d->stream.object, &d->group, d->consumer, id, &cursor);
     while (may_go_on(d, count) && pending_next(&cursor, &p)) {
         count++;
-        if (!stream_entry(&d->stream, p.id, &value)) {
+        if (!group_entry(&d->stream, &d->group, p.id, &value)) {
             reply_array(x, 2);
             reply_stream_id(x, p.id);
             reply_null_array(x);

@@ -142,6 +142,6 @@ uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
     buf_clear(&row);
     uint8_t key[STREAM_ID_SIZE];
     if (deleted > 0)
-        object_read_ahead(&s->object, SPACE_NODE, stream_id_encode(s->first, key), FORWARD);
+        object_read_ahead(&s->object, SPACE_NODE, stream_id_encode(s->first, key), FORWARD, 0);
     return deleted;
 }

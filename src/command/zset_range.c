@@ -15,6 +15,7 @@
 #include "keyspace/object_span.h"
 
 #define OFFSET_WALKED_MAX 64 /* members; a longer way is gone by rank */
+#define KNOWN_MAX 1024 /* members of a range: a script that writes mostly removes them next */
 
 /* --- bounds ----------------------------------------------------------------------------------- */
 
@@ -306,13 +307,19 @@ static void reply_selection(struct exec *x, struct object *zset, const struct se
     const bool nested = s->with_scores && x->reply.protocol > 2;
     struct zset_walk w;
     uint64_t count = 0;
+    const bool may_write = x->rehearsal != NULL || !keyspace_is_read_only(x->keyspace);
+    const uint64_t known = x->script != NULL && may_write ? KNOWN_MAX : 0;
     const size_t begun = reply_array_begin(x);
     select_begin(&w, zset, s);
-    for (; count < s->limit && !long_read_takes_rest(x, zset, count) && zset_walk_next(&w); count++)
+    for (; count < s->limit && !long_read_takes_rest(x, zset, count) && zset_walk_next(&w);
+         count++) {
+        if (count < known)
+            object_know_member(zset, w.subkey);
         if (s->with_scores)
             zset_reply_pair(x, w.member, w.score, nested);
         else
             reply_bulk(x, w.member);
+    }
     zset_walk_end(&w);
     reply_array_end(x, begun, s->with_scores && !nested ? 2 * count : count);
 }

@@ -228,9 +228,14 @@ bool cache_get(struct cache *c, struct bytes key, struct bytes *value)
     return true;
 }
 
+bool cache_has_room(const struct cache *c)
+{
+    return c->bytes <= c->size_bytes + GLANCED_BYTES_MAX;
+}
+
 bool cache_glance(struct cache *c, struct bytes key, struct bytes *value)
 {
-    if (c->bytes <= c->size_bytes + GLANCED_BYTES_MAX)
+    if (cache_has_room(c))
         return cache_get(c, key, value);
     const uint32_t hash = table_hash(key);
     if (row_find(c, key, hash) != NULL)

@@ -54,8 +54,10 @@ void cache_read_failed(const struct error *e) __attribute__((noreturn));
 /* The row's bytes, or false when there is none. Borrowed until this row changes or until the next
  * cache_turn(), whichever is first. */
 bool cache_get(struct cache *c, struct bytes key, struct bytes *value);
-/* The same, borrowed until the next call on the cache. No row leaves within a turn, so once the
- * cache is well above its size, one that comes from the store is not kept. */
+/* No row leaves within a turn. false: the cache is well above its size. */
+bool cache_has_room(const struct cache *c);
+/* As cache_get(), borrowed until the next call on the cache. Without room, a row that comes from
+ * the store is not kept. */
 bool cache_glance(struct cache *c, struct bytes key, struct bytes *value);
 
 /* For several rows that are about to be looked for, so that the memory brings them side by side
@@ -104,8 +106,8 @@ void cache_put(struct cache *c, struct bytes key, struct bytes value);
 uint8_t *cache_put_space(struct cache *c, struct bytes key, size_t value_size);
 
 void cache_del(struct cache *c, struct bytes key);
-/* The row that is about to be changed has this value, or with NULL is not there: a savepoint need
- * not read the store. */
+/* A row has this value, or with NULL is not there: who comes to it, or a savepoint before its
+ * change, need not read the store. */
 void cache_know(struct cache *c, struct bytes key, const struct bytes *value);
 
 /* Drops all rows in [from, to), as one range tombstone; at once, whatever their number. Each

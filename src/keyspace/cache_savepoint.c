@@ -72,8 +72,7 @@ void savepoint_note_row(struct cache *c, struct bytes key, size_t value_size)
 void cache_know(struct cache *c, struct bytes key, const struct bytes *value)
 {
     const uint64_t misses = c->misses; /* nobody has read it */
-    if (c->savepoint_epoch != 0)
-        cache_take(c, key, value, cache_store_version(c));
+    cache_take(c, key, value, cache_store_version(c));
     c->misses = misses;
 }
 

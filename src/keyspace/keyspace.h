@@ -194,8 +194,7 @@ bool keyspace_walk_of_keys_may_be_cold(struct keyspace *k, uint32_t db);
 bool keyspace_write_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name,
                                 uint64_t bytes_max);
 
-/* Where a consumer of a large queue goes on in the store's rows [lower, upper). Each of them, and
- * key, is lower, a big-endian number of 8 bytes, and perhaps more. Borrowed. */
+/* Where a consumer of a large queue goes on in the store's rows [lower, upper). Borrowed. */
 struct queue_place {
     struct bytes lower, upper, key;
     enum direction direction;

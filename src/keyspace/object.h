@@ -175,6 +175,8 @@ bool object_del(struct object *o, uint8_t space, struct bytes subkey); /* true =
 void object_del_known(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
 /* A zset's member by the subkey that a walk of SPACE_SCORE gave: its row is not read. */
 void object_del_scored(struct object *zset, struct bytes scored);
+/* By such a subkey too: who looks the member up next need not read the store. */
+void object_know_member(struct object *zset, struct bytes scored);
 void object_ask(struct object *o, uint8_t space, struct bytes subkey); /* as keyspace_ask() */
 uint64_t object_count(const struct object *o);
 static inline bool object_is_packed(const struct object *o) { return o->version == 0; }
@@ -208,10 +210,10 @@ void object_cursor_close(struct object_cursor *cursor);
 void object_load(struct object *o, uint8_t space, struct bytes from, enum direction direction,
                  uint64_t count);
 /* The object is a queue, whose next commands will most likely go on from this subkey, or from where
- * the cursor stands: a reader may go ahead. Nothing but the time depends on it. In a space whose
- * subkeys begin with a number of 8 bytes. consumer: a number of each who has a place of its own. */
-void object_read_ahead(struct object *o, uint8_t space, struct bytes from,
-                       enum direction direction);
+ * the cursor stands: a reader may go ahead. Nothing but the time depends on it.
+ * consumer: a number for each who has a place of its own there. */
+void object_read_ahead(struct object *o, uint8_t space, struct bytes from, enum direction direction,
+                       uint64_t consumer);
 void object_cursor_read_ahead(const struct object_cursor *cursor, uint64_t consumer);
 
 /* Within a probe: looks up the fences that count member at this ordered score. false: one of them

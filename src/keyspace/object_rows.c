@@ -231,7 +231,8 @@ static void follow(struct object *o, uint8_t space, struct bytes value, struct b
     buf_append_bytes(joined, value);
     buf_append_bytes(joined, subkey);
     const struct bytes key = row_key(o, space, buf_bytes(joined));
-    cache_know(o->keyspace->cache, key, put ? NULL : &BYTES_NONE);
+    if (o->keyspace->savepoint_count > 0)
+        cache_know(o->keyspace->cache, key, put ? NULL : &BYTES_NONE);
     if (put)
         keyspace_row_put(o->keyspace, key, BYTES_NONE);
     else
@@ -322,6 +323,14 @@ struct bytes rows_know_member(struct object *zset, struct bytes scored)
     const struct bytes score = bytes_of(scored.data, SCORE_SIZE);
     know(zset, SPACE_MEMBER, member, &score);
     return member;
+}
+
+void object_know_member(struct object *zset, struct bytes scored)
+{
+    struct cache *cache = zset->keyspace->cache;
+    const struct bytes score = bytes_of(scored.data, SCORE_SIZE);
+    if (!object_is_packed(zset) && !cache_has_all(cache) && cache_has_room(cache))
+        cache_know(cache, row_key(zset, SPACE_MEMBER, bytes_from(scored, SCORE_SIZE)), &score);
 }
 
 void rows_del_known(struct object *o, uint8_t space, struct bytes subkey, struct bytes value)
@@ -433,7 +442,6 @@ static bool is_watched(const struct object *o)
 static void tell_place(const struct object *o, uint8_t space, struct queue_place place)
 {
     uint8_t lower[ITEM_KEY_SUBKEY], upper[ITEM_KEY_SUBKEY];
-    CHECK(place.key.size >= ITEM_KEY_SUBKEY + sizeof(uint64_t));
     item_key(lower, o->version, space);
     item_key(upper, o->version, (uint8_t)(space + 1));
     place.lower = bytes_of(lower, sizeof(lower));
@@ -441,14 +449,15 @@ static void tell_place(const struct object *o, uint8_t space, struct queue_place
     o->keyspace->queue_watch.tell(o->keyspace->queue_watch.context, &place);
 }
 
-void object_read_ahead(struct object *o, uint8_t space, struct bytes from,
-                       enum direction direction)
+void object_read_ahead(struct object *o, uint8_t space, struct bytes from, enum direction direction,
+                       uint64_t consumer)
 {
     if (!is_watched(o))
         return;
     const struct bytes key = row_key(o, space, from);
     if (cache_lacks(o->keyspace->cache, key))
-        tell_place(o, space, (struct queue_place){.key = key, .direction = direction});
+        tell_place(o, space,
+                   (struct queue_place){.key = key, .direction = direction, .consumer = consumer});
 }
 
 void object_cursor_read_ahead(const struct object_cursor *cursor, uint64_t consumer)

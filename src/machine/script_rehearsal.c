@@ -64,6 +64,7 @@ void script_rehearse_call(struct script_run *run, const struct bytes *args, uint
     arena_init(&arena);
     struct exec x = *run->outer;
     x.command = command_at_level(command_find(args, arg_count, NULL), x.level);
+    x.script = run->outer;
     x.args = args;
     x.arg_count = arg_count;
     x.db = run->db;

@@ -12,14 +12,12 @@
 #include <stdlib.h>
 
 #include "base/crc32c.h"
-#include "base/encode.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
 
 #define BUSY_MAX 4 /* the other readers stay free for entries that wait */
 #define STRETCH_MIN ((size_t)64 << 10) /* bytes of keys and values */
 #define STRETCH_MAX ((size_t)2 << 20)
-#define SAMPLE_BYTES ((size_t)16 << 10)
 #define RUN_MAX_US 1000000 /* a flush may wait for its snapshot */
 
 /* While it is busy the reader has ahead and is_at_end, and the data loop changes only is_late. */
@@ -54,59 +52,22 @@ static bool is_wanted(const struct trail *t)
     return !shard_stops(t->shard) && o->clock.boot_us(o->clock.context) - t->began_us < RUN_MAX_US;
 }
 
-static size_t row_size(const struct kv_iterator *i)
-{
-    return kv_iterator_key(i).size + kv_iterator_value(i).size;
-}
-
-/* Moves ahead on by so many bytes. */
-static void walk(struct trail *t, struct kv *state, size_t bytes)
+/* Moves ahead on by a stretch. */
+static void walk(struct trail *t, struct kv *state)
 {
     const bool is_forward = t->direction == FORWARD;
     const struct kv_range range = {buf_bytes(&t->lower), buf_bytes(&t->upper)};
     /* The whole store would fill the cache of blocks for nothing: the system's memory will do. */
     struct kv_iterator *i = (range.to.size == 0 ? kv_iterate_once : kv_iterate_near)(state, range);
     bool is_row = (is_forward ? kv_iterator_seek : kv_iterator_seek_back)(i, buf_bytes(&t->ahead));
-    for (size_t read = 0; is_row && read < bytes && is_wanted(t);) {
-        read += row_size(i);
+    for (size_t read = 0; is_row && read < t->stretch && is_wanted(t);) {
+        read += kv_iterator_key(i).size + kv_iterator_value(i).size;
         is_row = is_forward ? kv_iterator_next(i) : kv_iterator_prev(i);
     }
     t->is_at_end = !is_row;
     if (is_row)
         set_key(&t->ahead, kv_iterator_key(i));
     kv_iterator_free(i);
-}
-
-static uint64_t number_of(const struct trail *t, const struct buf *key)
-{
-    return get_be64(buf_data(key) + t->lower.size);
-}
-
-/* RocksDB reads forward in large pieces, but backward block by block. So the rest of the stretch is
- * read forward, from where it would begin if all rows lay as densely as those from the mark to
- * ahead. false: they lie much denser, or tell nothing. */
-static bool leap_back(struct trail *t, struct kv *state)
-{
-    const uint64_t end = number_of(t, &t->ahead), span = number_of(t, &t->mark) - end;
-    const uint64_t times = t->stretch / SAMPLE_BYTES - 1;
-    if (span == 0)
-        return false;
-    struct buf from = {0};
-    set_key(&from, buf_bytes(&t->lower));
-    buf_append_be64(&from, span > end / times ? 0 : end - span * times);
-    struct kv_iterator *i =
-        kv_iterate_near(state, (struct kv_range){buf_bytes(&from), buf_bytes(&t->ahead)});
-    bool is_row = kv_iterator_first(i);
-    for (size_t read = 0; is_row && read < 2 * t->stretch && is_wanted(t);) {
-        read += row_size(i);
-        is_row = kv_iterator_next(i);
-    }
-    const bool is_whole = !is_row && kv_iterator_status(i, NULL) == STATUS_OK;
-    kv_iterator_free(i);
-    if (is_whole)
-        set_key(&t->ahead, buf_bytes(&from));
-    buf_clear(&from);
-    return is_whole;
 }
 
 static void work(struct job *job)
@@ -116,9 +77,7 @@ static void work(struct job *job)
     if (state == NULL)
         return;
     t->began_us = t->shard->o.clock.boot_us(t->shard->o.clock.context);
-    walk(t, state, t->direction == FORWARD ? t->stretch : SAMPLE_BYTES);
-    if (t->direction == BACKWARD && !t->is_at_end && !leap_back(t, state))
-        walk(t, state, t->stretch - SAMPLE_BYTES);
+    walk(t, state);
     kv_close(state);
 }
 

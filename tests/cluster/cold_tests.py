@@ -47,10 +47,10 @@ def is_fetched(node: Node, what: str, do: Callable[[], object]) -> None:
     assert main < everybody / 5, "%s: the main thread read %d of %d bytes" % (what, main, everybody)
 
 
-def let_readers_rest(node: Node) -> None:
+def let_readers_rest(node: Node, seconds: float = 0.02) -> None:
     before = None
     while before != (before := bytes_read(node)):
-        time.sleep(0.01)
+        time.sleep(seconds)
 
 
 def pipeline(client: Client, requests: list[list[object]]) -> list[object]:
@@ -76,10 +76,10 @@ def fill(client: Client) -> None:
 
 
 @contextlib.contextmanager
-def slow_node(fill_with: Callable[[Client], None], read_ms: int = 1) -> Iterator[Node]:
+def slow_node(fill_with: Callable[[Client], None], read_ms: int = 1, cache_size: str = "4mb") -> Iterator[Node]:
     """It has no row in memory, and each read of its state takes read_ms."""
     need_read_counts()
-    with Cluster(1, namespaces=False, options=["--cache-size", "4mb"]) as cluster:
+    with Cluster(1, namespaces=False, options=["--cache-size", cache_size]) as cluster:
         cluster.form()
         node = cluster.nodes[0]
         fill_with(Client(node.address))
@@ -261,7 +261,7 @@ def a_reader_goes_ahead_of_who_consumes_a_large_queue() -> None:
     def popped_last(step: int) -> list[bytes]:
         return [value(LARGE - 1 - i, LARGE_BYTES) for i in range(step * count, (step + 1) * count)]
 
-    count, steps = 100, 20
+    count, steps, far = 100, 20, 70  # steps beyond all that was read ahead
     consumers: dict[str, Callable[[int], bool]] = {
         "LPOP": lambda i: client.call("LPOP", "list", count) == popped(i),
         "RPOP": lambda i: client.call("RPOP", "list", count) == popped_last(i),
@@ -270,7 +270,11 @@ def a_reader_goes_ahead_of_who_consumes_a_large_queue() -> None:
         "ZPOPMAX": lambda i: client.call("ZPOPMAX", "zset", count)[::2] == popped_last(i),
         "XREADGROUP": lambda i: [fields[1] for _, fields in client.call(
             "XREADGROUP", "GROUP", "g", "c", "COUNT", count, "STREAMS", "stream", ">")[0][1]] == popped(i),
-        "XTRIM": lambda i: client.call("XTRIM", "stream", "MINID", LARGE // 2 + (i + 1) * count + 1) >= count,
+        "XAUTOCLAIM": lambda i: [fields[1] for _, fields in client.call(
+            "XAUTOCLAIM", "stream", "claimed", "d", 0, (far + i) * count + 1, "COUNT", count)[1]] == popped(far + i),
+        "what is pending": lambda i: [fields[1] for _, fields in client.call(
+            "XREADGROUP", "GROUP", "old", "c", "COUNT", count, "STREAMS", "stream", (2 * far + i) * count)[0][1]] == popped(2 * far + i),
+        "XTRIM": lambda i: client.call("XTRIM", "stream", "MINID", (far // 2 + i) * count + 1) >= count,
     }
 
     def consume(name: str, first: int, end: int) -> None:
@@ -278,9 +282,14 @@ def a_reader_goes_ahead_of_who_consumes_a_large_queue() -> None:
             assert consumers[name](step), (name, step)
             let_readers_rest(node)
 
-    with slow_node(fill_large) as node:
+    def fill_with_groups(client: Client) -> None:
+        fill_large(client)
+        pipeline(client, [["XGROUP", "CREATE", "stream", group, 0] for group in ("g", "claimed", "old")])
+        pipeline(client, [["XREADGROUP", "GROUP", group, "c", "STREAMS", "stream", ">"] for group in ("claimed", "old")])
+
+    with slow_node(fill_with_groups, read_ms=0, cache_size="48mb") as node:  # few flushes, so no compaction
         client = Client(node.address)
-        client.call("XGROUP", "CREATE", "stream", "g", 0)
+        let_readers_rest(node, 0.5)  # the compaction of what was filled in
         for name in consumers:
             consume(name, 0, 3)
             is_fetched(node, name, functools.partial(consume, name, 3, steps))
@@ -308,8 +317,9 @@ def members_that_are_popped_are_not_looked_up() -> None:
         client = Client(node.address)
         client.call("ZRANGE", "zset", 1000, 1000)
         remove = "redis.call('ZREMRANGEBYSCORE', KEYS[1], ARGV[1], ARGV[2])"
+        take = "redis.call('ZREM', KEYS[1], unpack(redis.call('ZRANGEBYSCORE', KEYS[1], ARGV[1], ARGV[2])))"
         for count, words in ((ASKED, ["ZPOPMIN", "zset", ASKED]), (ASKED, ["ZREMRANGEBYSCORE", "zset", 5000, 5000 + ASKED - 1]),
-                             (2000, ["EVAL", remove, 1, "zset", 8000, 9999])):
+                             (2000, ["EVAL", remove, 1, "zset", 8000, 9999]), (ASKED, ["EVAL", take, 1, "zset", 15000, 15000 + ASKED - 1])):
             before = bytes_read(node)[1]
             client.call(*words)
             read = bytes_read(node)[1] - before
@@ -320,7 +330,7 @@ def members_that_are_popped_are_not_looked_up() -> None:
             raise AssertionError("the script ended")
         except ReplyError as error:
             assert "instructions" in str(error), error
-        assert client.call("ZCARD", "zset") == LARGE - 2 * ASKED - 2000
+        assert client.call("ZCARD", "zset") == LARGE - 3 * ASKED - 2000
         members = [value(i, LARGE_BYTES) for i in (ASKED - 1, ASKED, 5000, 9999, 10000, 12001)]
         assert client.call("ZMSCORE", "zset", *members) == [None, b"%d" % ASKED, None, None, b"10000", b"12001"]
 

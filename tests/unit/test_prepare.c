@@ -180,6 +180,7 @@ static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **
                  {"sunionstore hot s s", ":600\r\n"},
                  {"zunionstore hot 2 z s", ":600\r\n"},
                  {"zrangestore hot z 10 19 BYSCORE", ":10\r\n"},
+                 {"geosearchstore hot z FROMLONLAT -180 -85 BYRADIUS 100 km", ":600\r\n"},
                  {"zdiffstore hot 2 z s", ":0\r\n"}};
     size_t count = 0;
     for (uint32_t i = 0; command_by_number(i) != NULL; i++)
