@@ -40,6 +40,7 @@
 #define LONG_US 1000    /* more than a round of replication mostly takes */
 #define LONG_READS 6    /* in a row: that is the disk, not the processor */
 #define SMOOTHING 16
+#define WARY_LOOKS 64
 #define SAMPLE 8 /* one of so many is measured: that takes two calls to the system */
 
 struct fetch {
@@ -82,8 +83,10 @@ void sleeps_note(struct sleeps *all, uint64_t slept_us)
         all->is_slow = true;
     else if (all->read_ns < FAST_US * 1000)
         all->is_slow = false;
-    if (slept_us > 0)
-        all->long_reads = slept_us < LONG_US ? 0 : (uint8_t)MIN(all->long_reads + 1, LONG_READS);
+    if (slept_us == 0)
+        return;
+    all->long_reads = slept_us < LONG_US ? 0 : (uint8_t)MIN(all->long_reads + 1, LONG_READS);
+    all->wary = WARY_LOOKS;
 }
 
 /* slept_us NULL: it is not measured. */
@@ -286,10 +289,16 @@ bool fetch_may_begin(const struct shard *s)
     return s->install.step == INSTALL_NONE && !cache_has_all(s->cache);
 }
 
-/* While reads are fast most of them are left to who needs the row. */
+/* While reads are fast most of them are left to who needs the row. Not soon after one has slept: a
+ * run of rows from a new file says little of the next entry, which may have a thousand. */
 static bool is_due(struct shard *s, const struct search *search)
 {
-    return uses_threads(s, search->is_lone) || s->fetches.skipped++ % SAMPLE == 0;
+    struct fetches *all = &s->fetches;
+    if (uses_threads(s, search->is_lone))
+        return true;
+    const bool is_wary = all->sleeps.wary > 0 && !search->is_lone;
+    all->sleeps.wary -= is_wary;
+    return is_wary || all->skipped++ % SAMPLE == 0;
 }
 
 void fetch_for_read(struct shard *s, const struct request *r, struct batch *reads)

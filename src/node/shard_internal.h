@@ -30,6 +30,7 @@ struct sleeps {
     uint64_t read_ns; /* smoothed */
     bool is_slow;     /* as a disk is */
     uint8_t long_reads; /* in a row, of those that slept */
+    uint8_t wary;       /* so many more requests or entries are looked at, since one slept */
 };
 
 /* Rows of the store on their way to the cache (fetch.c). */

@@ -11,6 +11,7 @@
 #include "base/mailbox.h"
 #include "keyspace/graveyard.h"
 #include "machine/follow.h"
+#include "node/shard_internal.h"
 
 /* Keys a, b and c are 1, 2 and 3, hash h has 600 fields, and no row of them is in memory. */
 static void begin(struct sw_world *w)
@@ -447,22 +448,26 @@ static void the_rows_of_evictions_and_of_a_source_are_fetched(void **state)
     end(&w, NULL, 0);
 }
 
-/* How many of the rows of the last of many entries went to threads. */
-static uint32_t fetched_in_the_end(struct sw_world *w)
+/* How many of the 10 rows of an entry went to threads. */
+static uint32_t fetched_of_entry(struct sw_world *w)
 {
     static int key;
     char text[64];
-    uint32_t fetched = 0;
-    for (int round = 0; round < 60; round++) {
-        for (int i = 0; i < 10; i++) {
-            sprintf(text, "SET key:%d v", key++);
-            sw_write(w, NULL, text);
-        }
-        turns(w);
-        fetched = w->fetch_count;
-        fetch_all(w);
+    for (int i = 0; i < 10; i++) {
+        sprintf(text, "SET key:%d v", key++);
+        sw_write(w, NULL, text);
     }
+    turns(w);
+    const uint32_t fetched = w->fetch_count;
+    fetch_all(w);
     return fetched;
+}
+
+static uint32_t fetched_in_the_end(struct sw_world *w)
+{
+    for (int round = 1; round < 60; round++)
+        fetched_of_entry(w);
+    return fetched_of_entry(w);
 }
 
 /* Every read takes 100 us: on a busy processor, then on a disk, then as before. */
@@ -477,6 +482,28 @@ static void threads_read_only_while_reads_sleep(void **state)
     assert_int_equal(fetched_in_the_end(&w), 10);
     reads_sleep = false;
     assert_int_equal(fetched_in_the_end(&w), 0);
+    end(&w, NULL, 0);
+}
+
+/* The first row of the entry tells that reads sleep again. */
+static void behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    measure_reads(&w, 400);
+    w.shard->warm_us = NEVER; /* seconds pass */
+    reads_sleep = true;
+    fetched_in_the_end(&w);
+    for (int quick = 0; quick < 4; quick++) {
+        for (reads_sleep = false; fetched_of_entry(&w) > 0;)
+            continue;
+        for (int i = 0; i < quick; i++)
+            assert_int_equal(fetched_of_entry(&w), 0);
+        reads_sleep = true;
+        assert_int_equal(fetched_of_entry(&w), 9);
+    }
+    reads_sleep = false;
     end(&w, NULL, 0);
 }
 
@@ -612,6 +639,7 @@ int main(void)
         cmocka_unit_test(cold_keys_expire_some_at_a_time_and_are_fetched_first),
         cmocka_unit_test(the_rows_of_evictions_and_of_a_source_are_fetched),
         cmocka_unit_test(threads_read_only_while_reads_sleep),
+        cmocka_unit_test(behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop),
         cmocka_unit_test(who_left_while_his_row_was_read_is_not_answered),
         cmocka_unit_test(a_long_read_sees_its_moment_while_others_go_on),
         cmocka_unit_test(a_long_read_that_was_left_holds_nobody),
