@@ -1,6 +1,6 @@
 /* clock.h -- the machine's clocks. Only server and main read them; node is given its times through
- * a port (node/ports.h), and raft, keyspace, command and machine know none. kv asks whether a read has
- * slept. */
+ * a port (node/ports.h), and raft, keyspace, command and machine know none. kv asks only whether
+ * a read has slept. */
 
 #ifndef BASE_CLOCK_H
 #define BASE_CLOCK_H

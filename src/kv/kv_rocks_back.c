@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/encode.h"
+#include "base/panic.h"
 #include "kv/kv_rocks_internal.h"
 
 #define SAMPLE_BYTES ((size_t)8 << 10) /* two blocks */
@@ -57,6 +58,7 @@ static void leap(struct rocks_back *b, rocksdb_t *db, struct bytes lower, struct
     buf_reset(&b->read_from);
     rocks_back_guess(buf_bytes(&b->sample_from), key, b->times, &b->read_from);
     const struct bytes guess = buf_bytes(&b->read_from);
+    CHECK(guess.data != NULL);
     const struct kv_range range = {bytes_compare(guess, lower) < 0 ? lower : guess, key};
     if (bytes_compare(range.from, key) < 0 && read_forward(db, range, 2 * SAMPLE_BYTES * b->times))
         return;

@@ -15,7 +15,7 @@
 #include "kv/kv.h"
 #include "kv/state_store.h"
 
-#define BUSY_MAX 4 /* the other readers stay free for entries that wait */
+#define BUSY_MAX 4                     /* the other readers stay free for entries that wait */
 #define STRETCH_MIN ((size_t)64 << 10) /* bytes of keys and values */
 #define STRETCH_MAX ((size_t)2 << 20)
 #define RUN_MAX_US 1000000 /* a flush may wait for its snapshot */

@@ -2,6 +2,7 @@
 
 #include "test.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "cold_world.h"
@@ -43,8 +44,8 @@ static uint64_t limit(struct sw_world *w, const char *policy, uint64_t count)
     char text[96];
     struct bytes args[32];
     const uint64_t bytes = keyspace_used_bytes(keys_of(w)) / KEYS * (KEYS - count);
-    snprintf(text, sizeof(text), "maxmemory %llu maxmemory-policy %s",
-             (unsigned long long)(bytes + KEYSPACE_BASE_BYTES), policy);
+    snprintf(text, sizeof(text), "maxmemory %" PRIu64 " maxmemory-policy %s",
+             bytes + KEYSPACE_BASE_BYTES, policy);
     struct request r = sw_words(text, 0, args);
     r.kind = REQ_SETTING;
     assert_true(shard_write(w->shard, &r, NULL));

@@ -10,7 +10,8 @@
 #define COUNT 4000
 #define VALUE_BYTES 1000 /* four rows to a block */
 
-static void assert_guess(struct bytes earlier, struct bytes key, uint32_t times, struct bytes wanted)
+static void assert_guess(struct bytes earlier, struct bytes key, uint32_t times,
+                         struct bytes wanted)
 {
     struct buf guess = {0};
     rocks_back_guess(earlier, key, times, &guess);
@@ -59,8 +60,8 @@ static uint32_t reading_steps(uint64_t (*number_of)(uint32_t row))
     struct rows rows = {.number_of = number_of};
     uint32_t row = COUNT, count = 0;
     place_open(&place, PLACE_REAL, 1);
-    const struct kv_options options = {
-        .path = place_path(&place, "state"), .create_if_missing = true};
+    const struct kv_options options = {.path = place_path(&place, "state"),
+                                       .create_if_missing = true};
     MUST(kv_open(place.disk, &options, &kv, error));
     MUST(kv_ingest(kv, &(struct kv_ingest){.next = next_row, .context = &rows}, error));
     struct kv_iterator *i = kv_iterate(kv, (struct kv_range){BYTES("I"), BYTES("J")});
