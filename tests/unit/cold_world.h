@@ -5,6 +5,16 @@
 
 #include "shard_world.h"
 
+/* An empty leader, whose readers get every row that memory lacks. */
+static inline void lead_with_readers(struct sw_world *w, size_t cache_bytes, uint32_t level)
+{
+    sw_init(w, cache_bytes, 64);
+    w->options.always_fetch = true;
+    sw_lead(w);
+    sw_raise_level(w, level);
+    sw_settle(w);
+}
+
 static inline void forget_rows(struct sw_world *w)
 {
     w->holds_fetches = false;

@@ -23,11 +23,7 @@ static struct keyspace *keys_of(const struct sw_world *w)
 static void begin(struct sw_world *w, int every)
 {
     char text[64];
-    sw_init(w, 32 << 20, 64);
-    w->options.always_fetch = true;
-    sw_lead(w);
-    sw_raise_level(w, FEATURE_LEVEL_MAX);
-    sw_settle(w);
+    lead_with_readers(w, 32 << 20, FEATURE_LEVEL_MAX);
     for (int i = 0; i < KEYS; i++) {
         snprintf(text, sizeof(text), i % every == 0 ? "SET k%04d v EX %d" : "SET k%04d v", i,
                  10000 + i);

@@ -20,11 +20,7 @@
 static void begin(struct sw_world *w, uint32_t level)
 {
     char text[64];
-    sw_init(w, 8 << 20, 64);
-    w->options.always_fetch = true;
-    sw_lead(w);
-    sw_raise_level(w, level);
-    sw_settle(w);
+    lead_with_readers(w, 8 << 20, level);
     for (int i = 0; i < MEMBERS; i++) {
         snprintf(text, sizeof(text), "SADD s n%d", i);
         sw_write(w, NULL, text);

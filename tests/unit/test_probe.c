@@ -30,11 +30,7 @@ static void begin(struct sw_world *w)
         "XNACK x timed FAIL IDS 1 1",
     };
     char text[64];
-    sw_init(w, 8 << 20, 64);
-    w->options.always_fetch = true;
-    sw_lead(w);
-    sw_raise_level(w, FEATURE_LEVEL_MAX);
-    sw_settle(w);
+    lead_with_readers(w, 8 << 20, FEATURE_LEVEL_MAX);
     for (int i = 1; i <= ELEMENTS; i++) {
         for (size_t k = 0; k < ARRAY_COUNT(each); k++) {
             snprintf(text, sizeof(text), "%s%d%s", each[k][0], i, each[k][1]);

@@ -34,11 +34,7 @@ static void write_long(struct sw_world *w, const char *words, int number)
 static void begin(struct sw_world *w)
 {
     char words[32];
-    sw_init(w, 32 << 20, 64);
-    w->options.always_fetch = true;
-    sw_lead(w);
-    sw_raise_level(w, FEATURE_LEVEL_MAX);
-    sw_settle(w);
+    lead_with_readers(w, 32 << 20, FEATURE_LEVEL_MAX);
     sw_write(w, NULL, "XGROUP CREATE x g 0 MKSTREAM");
     for (int i = 1; i <= ELEMENTS; i++) {
         write_long(w, "RPUSH l", i);

@@ -27,11 +27,7 @@ static void write_each(struct sw_world *w, const char *before, const char *behin
 /* A large object of each type, named by its letter; their keys are in memory, no other row is. */
 static void begin(struct sw_world *w)
 {
-    sw_init(w, 8 << 20, 64);
-    w->options.always_fetch = true;
-    sw_lead(w);
-    sw_raise_level(w, FEATURE_LEVEL_MAX);
-    sw_settle(w);
+    lead_with_readers(w, 8 << 20, FEATURE_LEVEL_MAX);
     write_each(w, "HSET h f", " v", ELEMENTS);
     write_each(w, "RPUSH l v", " w", ELEMENTS / 2);
     write_each(w, "SADD s m", " n", ELEMENTS / 2);

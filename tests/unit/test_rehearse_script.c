@@ -36,11 +36,7 @@ static void begin(struct sw_world *w)
 {
     static const char *const heads[] = {"INCR k", "HSET h f", "ZADD z 1 m"};
     char text[64];
-    sw_init(w, 8 << 20, 64);
-    w->options.always_fetch = true;
-    sw_lead(w);
-    sw_raise_level(w, FEATURE_LEVEL_MAX);
-    sw_settle(w);
+    lead_with_readers(w, 8 << 20, FEATURE_LEVEL_MAX);
     for (int i = 0; i < KEYS * 3; i++) {
         snprintf(text, sizeof(text), "%s%d%s", heads[i % 3], i / 3, i % 3 == 1 ? " 1" : "");
         sw_write(w, NULL, text);
