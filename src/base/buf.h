@@ -71,6 +71,13 @@ static inline void buf_append_bytes(struct buf *b, struct bytes bytes)
     buf_append(b, bytes.data, bytes.size);
 }
 
+/* In the place of what it had; bytes lie outside of it. */
+static inline void buf_set(struct buf *b, struct bytes bytes)
+{
+    buf_reset(b);
+    buf_append_bytes(b, bytes);
+}
+
 void buf_append_string(struct buf *b, const char *text);
 void buf_append_u8(struct buf *b, uint8_t value);
 void buf_append_le16(struct buf *b, uint16_t value);

@@ -28,12 +28,6 @@ static struct level *level_at(struct cache *c, int i)
     return l;
 }
 
-static void replace_bytes(struct buf *b, struct bytes bytes)
-{
-    buf_reset(b);
-    buf_append_bytes(b, bytes);
-}
-
 /* Items newer than all of the store's (cache_set_fresh_version): no iterator is needed. */
 static bool store_has_none(const struct cache *c, struct bytes lower, struct bytes upper)
 {
@@ -57,7 +51,7 @@ static void keep_place(struct cache_cursor *cursor, struct bytes key)
     const struct buf free_one = cursor->old_key;
     cursor->old_key = cursor->key;
     cursor->key = free_one;
-    replace_bytes(&cursor->key, key);
+    buf_set(&cursor->key, key);
     cursor->place = buf_bytes(&cursor->key);
 }
 
@@ -491,8 +485,8 @@ static struct bytes value_of(struct cache_cursor *cursor, const struct row *row)
 {
     if (row == NULL && cursor->has_image)
         return below_value(cursor);
-    replace_bytes(&cursor->value, row == NULL ? kv_iterator_value(cursor->below)
-                                              : bytes_of(row_value(row), row->value_size));
+    buf_set(&cursor->value, row == NULL ? kv_iterator_value(cursor->below)
+                                        : bytes_of(row_value(row), row->value_size));
     return buf_bytes(&cursor->value);
 }
 

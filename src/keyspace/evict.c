@@ -31,9 +31,9 @@ struct evictor {
     uint32_t count;
     uint64_t seen_bytes;
     uint32_t rows_left; /* of this choice's walks */
-    const struct missing_rows *missing;
-    uint32_t lacking, lacking_max; /* rows that this choice has told of, and has not got */
-    uint32_t told_rows;            /* of the index, that the choice before has come over so */
+    struct evict_need need;
+    uint32_t lacking;   /* rows that this choice has told of, and has not got */
+    uint32_t told_rows; /* of the index, that the choice before has come over so */
 };
 
 struct evictor *evictor_new(void)
@@ -52,12 +52,6 @@ void evictor_free(struct evictor *e)
     buf_clear(&e->chosen);
     free(e->candidates);
     free(e);
-}
-
-void evictor_tell_missing(struct evictor *e, const struct missing_rows *missing, uint32_t rows_max)
-{
-    e->missing = missing;
-    e->lacking_max = rows_max;
 }
 
 static void count_keys(const struct keyspace *k, uint64_t *keys, uint64_t *with_deadline)
@@ -143,9 +137,9 @@ static void forget_candidates(struct evictor *e)
 
 static bool is_left_to_readers(struct evictor *e, struct keyspace *k, struct bytes key)
 {
-    if (e->missing == NULL || e->told_rows > 0 || !cache_lacks(k->cache, key))
+    if (e->need.missing == NULL || e->told_rows > 0 || !cache_lacks(k->cache, key))
         return false;
-    e->missing->tell(e->missing->context, key);
+    e->need.missing->tell(e->need.missing->context, key);
     return cache_lacks(k->cache, key);
 }
 
@@ -171,7 +165,7 @@ static void follow_index(struct evictor *e, struct keyspace *k, struct evict_rul
 static bool wants_more(const struct evictor *e, uint64_t bytes)
 {
     return e->rows_left > 0 && e->seen_bytes < bytes &&
-           (e->lacking == 0 || e->lacking < e->lacking_max);
+           (e->lacking == 0 || e->lacking < e->need.lacking_max);
 }
 
 /* The next look goes on from here, in either table. */
@@ -201,8 +195,7 @@ static bool look(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
         if (!is_there)
             break;
         const bool is_index = bytes_data(key)[0] == 'X';
-        buf_reset(&e->place);
-        buf_append_bytes(&e->place, key);
+        buf_set(&e->place, key);
         buf_append_u8(&e->place, 0); /* the first key behind it */
         if (keyspace_database_of(k, is_index ? expiry_key_db(key) : meta_key_db(key), &selected) ==
             NULL)
@@ -214,8 +207,7 @@ static bool look(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
     }
     const bool is_paused = !is_there && cursor.is_paused;
     if (is_paused) {
-        buf_reset(&e->place);
-        buf_append_bytes(&e->place, cursor.place);
+        buf_set(&e->place, cursor.place);
     }
     read_ahead(k, &cursor);
     cache_cursor_close(&cursor);
@@ -244,8 +236,7 @@ static void look_round(struct evictor *e, struct keyspace *k, struct evict_rule 
     if (e->lacking > 0) {
         e->told_rows = rows_max - e->rows_left;
         forget_candidates(e);
-        buf_reset(&e->place);
-        buf_append_bytes(&e->place, buf_bytes(&began));
+        buf_set(&e->place, buf_bytes(&began));
     }
     buf_clear(&began);
 }
@@ -270,15 +261,16 @@ static void append_name(struct buf *to, const struct candidate *c, struct bytes 
 }
 
 uint64_t evictor_choose(struct evictor *e, struct keyspace *k, struct evict_rule rule,
-                        uint64_t bytes, struct bytes *names)
+                        struct evict_need need, struct bytes *names)
 {
-    uint64_t keys, with_deadline, chosen = 0;
+    uint64_t keys, with_deadline, bytes = need.bytes, chosen = 0;
     count_keys(k, &keys, &with_deadline);
     const bool by_index = rule.order == EVICT_SOONEST ||
                           (rule.needs_deadline && with_deadline < keys / FEW_DEADLINES);
     const bool samples = rule.order == EVICT_UNUSED || rule.order == EVICT_RARE;
     const uint64_t wanted = samples ? bytes * SAMPLES : bytes;
     forget_candidates(e);
+    e->need = need;
     e->rows_left = ROWS_MAX;
     if (by_index || !look_in_memory(e, k, rule, wanted)) {
         forget_candidates(e);

@@ -29,15 +29,19 @@ struct evictor *evictor_new(void);
 void evictor_free(struct evictor *e);
 
 /* The expiry index leads to keys all over the disk. So a choice by it tells the rows that memory
- * lacks, rows_max at most; unless each is brought at once, it chooses nothing. The next choice
- * goes no further than this one came, and reads what has not come by then. NULL: none is told. */
-void evictor_tell_missing(struct evictor *e, const struct missing_rows *missing, uint32_t rows_max);
+ * lacks, lacking_max at most; unless each is brought at once, it chooses nothing. The next choice
+ * goes no further than this one came, and reads what has not come by then. */
+struct evict_need {
+    uint64_t bytes;
+    const struct missing_rows *missing; /* NULL: none is told */
+    uint64_t lacking_max;
+};
 
 /* Keys that hold about so many bytes, as *names for evict_read_name(), borrowed until the next
  * call; returns how many they hold: less when a look at some thousand keys found no more, 0 when
  * there is none. Between two requests. */
 uint64_t evictor_choose(struct evictor *e, struct keyspace *k, struct evict_rule rule,
-                        uint64_t bytes, struct bytes *names);
+                        struct evict_need need, struct bytes *names);
 
 /* One name of those, taken from the reader; the rest of *names may be nonsense (its failed). */
 struct evict_name {

@@ -84,8 +84,7 @@ void rocks_back_step(struct rocks_back *b, rocksdb_t *db, struct bytes lower, st
         leap(b, db, lower, key);
     b->sleeps = leaps ? clock_thread_sleeps() : sleeps;
     b->sample_bytes = 0;
-    buf_reset(&b->sample_from);
-    buf_append_bytes(&b->sample_from, key);
+    buf_set(&b->sample_from, key);
 }
 
 void rocks_back_clear(struct rocks_back *b)

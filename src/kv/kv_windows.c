@@ -188,12 +188,6 @@ static const struct walk *const_walk_of(const struct kv_iterator *i)
     return (const struct walk *)(const void *)i; /* base is its first member */
 }
 
-static void set_edge(struct walk *w, struct bytes key)
-{
-    buf_reset(&w->edge);
-    buf_append_bytes(&w->edge, key);
-}
-
 static bool is_in_range(const struct walk *w, struct bytes edge, bool forward)
 {
     return is_below(w->range.from, edge, forward) && !is_below(w->range.to, edge, forward);
@@ -224,7 +218,7 @@ static bool go_from_edge(struct walk *w, bool forward)
             window->references++;
             return is_in_range(w, window->rows[w->at].key, true);
         }
-        set_edge(w, forward ? window->range.to : window->range.from);
+        buf_set(&w->edge, forward ? window->range.to : window->range.from);
     }
     return false;
 }
@@ -242,14 +236,14 @@ static bool step(struct walk *w, bool forward)
         w->at = forward ? w->at + 1 : w->at - 1;
         return is_in_range(w, window->rows[w->at].key, true);
     }
-    set_edge(w, forward ? window->range.to : window->range.from);
+    buf_set(&w->edge, forward ? window->range.to : window->range.from);
     return go_from_edge(w, forward);
 }
 
 static bool walk_seek(struct kv_iterator *i, struct bytes key)
 {
     struct walk *w = walk_of(i);
-    set_edge(w, bytes_compare(key, w->range.from) < 0 ? w->range.from : key);
+    buf_set(&w->edge, bytes_compare(key, w->range.from) < 0 ? w->range.from : key);
     return go_from_edge(w, true);
 }
 
@@ -257,10 +251,10 @@ static bool walk_seek_back(struct kv_iterator *i, struct bytes key)
 {
     struct walk *w = walk_of(i);
     if (bytes_compare(key, w->range.to) < 0) {
-        set_edge(w, key);
+        buf_set(&w->edge, key);
         buf_append_u8(&w->edge, 0);
     } else {
-        set_edge(w, w->range.to);
+        buf_set(&w->edge, w->range.to);
     }
     return go_from_edge(w, false);
 }

@@ -58,11 +58,8 @@ static uint64_t choose(struct shard *s, struct evict_rule rule, uint64_t bytes, 
     const uint64_t rows = FETCHED_ROWS + (used - f->used_min) / GAIN_PER_ROW;
     f->holds_apply = rows >= HOLDING_ROWS;
     f->quick_rows = 0;
-    evictor_tell_missing(s->evictor, fetch_may_begin(s) ? &missing : NULL,
-                         (uint32_t)MIN(rows, UINT32_MAX));
-    const uint64_t chosen = evictor_choose(s->evictor, s->keyspace, rule, bytes, names);
-    evictor_tell_missing(s->evictor, NULL, 0);
-    return chosen;
+    const struct evict_need need = {bytes, fetch_may_begin(s) ? &missing : NULL, rows};
+    return evictor_choose(s->evictor, s->keyspace, rule, need, names);
 }
 
 bool eviction_holds_apply(const struct shard *s)

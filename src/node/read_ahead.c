@@ -32,12 +32,6 @@ struct trail {
     bool is_busy, is_late, is_at_end;
 };
 
-static void set_key(struct buf *to, struct bytes key)
-{
-    buf_reset(to);
-    buf_append_bytes(to, key);
-}
-
 static bool is_beyond(const struct trail *t, struct bytes key, const struct buf *edge)
 {
     const int order = bytes_compare(key, buf_bytes(edge));
@@ -66,7 +60,7 @@ static void walk(struct trail *t, struct kv *state)
     }
     t->is_at_end = !is_row;
     if (is_row)
-        set_key(&t->ahead, kv_iterator_key(i));
+        buf_set(&t->ahead, kv_iterator_key(i));
     kv_iterator_free(i);
 }
 
@@ -104,10 +98,10 @@ static void submit(struct shard *s, struct trail *t)
 /* Nothing is read for a consumer that comes once. */
 static void begin(struct shard *s, struct trail *t, const struct queue_place *place, size_t stretch)
 {
-    set_key(&t->lower, place->lower);
-    set_key(&t->upper, place->upper);
-    set_key(&t->mark, place->key);
-    set_key(&t->ahead, place->key);
+    buf_set(&t->lower, place->lower);
+    buf_set(&t->upper, place->upper);
+    buf_set(&t->mark, place->key);
+    buf_set(&t->ahead, place->key);
     t->direction = place->direction;
     t->stretch = MAX(stretch, STRETCH_MIN);
     t->store_version = cache_store_version(s->cache);
@@ -159,10 +153,10 @@ static void follow(struct shard *s, struct trail *t, const struct queue_place *p
         return;
     const bool is_overtaken = is_beyond(t, place->key, &t->ahead);
     if (is_overtaken)
-        set_key(&t->ahead, place->key);
+        buf_set(&t->ahead, place->key);
     if (is_overtaken || t->is_late)
         t->stretch = MIN(2 * t->stretch, STRETCH_MAX);
-    set_key(&t->mark, buf_bytes(&t->ahead));
+    buf_set(&t->mark, buf_bytes(&t->ahead));
     submit(s, t);
 }
 

@@ -61,7 +61,8 @@ static int evict(struct world *w, struct evictor *e, struct evict_rule rule, uin
 {
     struct bytes names;
     const uint64_t before = keyspace_used_bytes(w->k);
-    const uint64_t chosen = evictor_choose(e, w->k, rule, bytes, &names);
+    const struct evict_need need = {.bytes = bytes};
+    const uint64_t chosen = evictor_choose(e, w->k, rule, need, &names);
     struct reader reader;
     reader_init(&reader, names);
     int count = 0;
@@ -160,7 +161,8 @@ static void a_key_that_was_written_since_it_was_chosen_stays(void **state)
     fill(&w, CACHE_BYTES, 3);
     struct evictor *e = evictor_new();
     struct bytes names;
-    assert_true(evictor_choose(e, w.k, (struct evict_rule){EVICT_ANY, false}, 10000, &names) > 0);
+    const struct evict_need need = {.bytes = 10000};
+    assert_true(evictor_choose(e, w.k, (struct evict_rule){EVICT_ANY, false}, need, &names) > 0);
     world_begin(&w, 0);
     set(&w, 0, 1, 0);
     world_end(&w);

@@ -531,7 +531,7 @@ static void what_the_leader_evicts_is_deleted_and_told(void **state)
     struct evictor *e = evictor_new();
     struct bytes names;
     const struct evict_rule any = {EVICT_ANY, false};
-    assert_true(evictor_choose(e, w.k, any, 1000, &names) > 0);
+    assert_true(evictor_choose(e, w.k, any, (struct evict_need){.bytes = 1000}, &names) > 0);
     run(&w, "APPEND b 2");
     buf_reset(&w.events);
     const struct request r = {.kind = REQ_EVICT, .args = &names, .arg_count = 1};
