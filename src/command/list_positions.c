@@ -219,12 +219,16 @@ struct bytes list_peek(struct object *list, enum list_end end)
     return list_value(list, end == LIST_LEFT ? e.first : e.last);
 }
 
+static struct bytes subkey_of_end(const struct object *list, enum list_end end)
+{
+    return bytes_of(list->fields + (end == LIST_LEFT ? FIRST : LAST), sizeof(uint64_t));
+}
+
 void list_probe(struct object *o, enum list_end end)
 {
     struct bytes value;
-    const uint8_t *position = o->fields + (end == LIST_LEFT ? FIRST : LAST);
     if (o->type == TYPE_LIST)
-        object_get(o, SPACE_ELEMENT, bytes_of(position, sizeof(uint64_t)), &value);
+        object_get(o, SPACE_ELEMENT, subkey_of_end(o, end), &value);
 }
 
 /* The first position from one on, in a direction. */
@@ -243,8 +247,7 @@ static uint64_t position_from(struct object *list, uint64_t from, enum direction
 
 static void read_ahead(struct object *list, enum list_end end)
 {
-    object_read_ahead(list, SPACE_ELEMENT,
-                      bytes_of(list->fields + (end == LIST_LEFT ? FIRST : LAST), sizeof(uint64_t)),
+    object_read_ahead(list, SPACE_ELEMENT, subkey_of_end(list, end),
                       end == LIST_LEFT ? FORWARD : BACKWARD, 0);
 }
 

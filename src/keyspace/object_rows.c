@@ -214,6 +214,12 @@ bool rows_glance(struct object *o, uint8_t space, struct bytes subkey, struct by
     return item_glance(o->keyspace, row_key(o, space, subkey), value);
 }
 
+static void know(struct object *o, uint8_t space, struct bytes subkey, const struct bytes *value)
+{
+    if (o->keyspace->savepoint_count > 0)
+        cache_know(o->keyspace->cache, row_key(o, space, subkey), value);
+}
+
 /* The space in which (value, subkey) follows a row of space; 0: none does. */
 static uint8_t following(const struct object *o, uint8_t space)
 {
@@ -230,9 +236,8 @@ static void follow(struct object *o, uint8_t space, struct bytes value, struct b
     buf_reset(joined);
     buf_append_bytes(joined, value);
     buf_append_bytes(joined, subkey);
+    know(o, space, buf_bytes(joined), put ? NULL : &BYTES_NONE);
     const struct bytes key = row_key(o, space, buf_bytes(joined));
-    if (o->keyspace->savepoint_count > 0)
-        cache_know(o->keyspace->cache, key, put ? NULL : &BYTES_NONE);
     if (put)
         keyspace_row_put(o->keyspace, key, BYTES_NONE);
     else
@@ -282,12 +287,6 @@ bool rows_put(struct object *o, uint8_t space, struct bytes subkey, struct bytes
     if (!is_there || !bytes_equal(old, value)) /* SADD of a member, HSET of the same */
         put_row(o, space, subkey, value, is_there ? &old : NULL);
     return !is_there;
-}
-
-static void know(struct object *o, uint8_t space, struct bytes subkey, const struct bytes *value)
-{
-    if (o->keyspace->savepoint_count > 0)
-        cache_know(o->keyspace->cache, row_key(o, space, subkey), value);
 }
 
 void rows_put_new(struct object *o, uint8_t space, struct bytes subkey, struct bytes value)
