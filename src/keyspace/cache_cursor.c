@@ -503,6 +503,7 @@ static struct gap_edge edge_of(const struct cache_cursor *cursor, struct bytes p
 struct stretch {
     struct gap_edge start;
     size_t passed; /* deleted rows */
+    bool follows_gap;
 };
 
 static struct stretch stretch_from(const struct cache_cursor *cursor)
@@ -562,11 +563,15 @@ static void pass_gap(struct cache_cursor *cursor, struct stretch *s)
     gaps->passed++;
     const bool keeps_below = is_below_behind(cursor, gap);
     const uint64_t below_passed = cursor->below_passed;
+    s->passed += keeps_below ? 0 : below_passed;
+    if (s->follows_gap) /* the row that cut them in two has gone again */
+        s->passed += GAP_ROWS;
     start_at(cursor, is_forward ? gap_to(gap) : gap_from(gap), is_forward);
     cursor->below_is_set = keeps_below;
     cursor->below_passed = keeps_below ? below_passed : 0;
     note_gap(cursor, s, edge_of(cursor, cursor->place, cursor->inclusive));
     *s = stretch_from(cursor);
+    s->follows_gap = true;
 }
 
 bool cache_cursor_is_near_last(struct cache_cursor *cursor)
@@ -596,17 +601,30 @@ void cache_cursor_note_last(struct cache_cursor *cursor)
 
 /* --- steps ------------------------------------------------------------------------------------ */
 
+/* No key lies between the walk and this one, as at the end of a gap that its row has cut. */
+static bool is_adjacent(const struct cache_cursor *cursor, struct bytes key)
+{
+    const struct bytes place = cursor->place;
+    if (cursor->inclusive)
+        return bytes_equal(place, key);
+    return cursor->direction == BACKWARD && place.size == key.size + 1 &&
+           bytes_data(place)[key.size] == 0 && bytes_has_prefix(place, key);
+}
+
 /* Moves to the next key of any source; *is_there: it has a value. False: the end. */
-static bool advance(struct cache_cursor *cursor, const struct stretch *s, bool *is_there,
+static bool advance(struct cache_cursor *cursor, struct stretch *s, bool *is_there,
                     struct bytes *value)
 {
     struct row *rows[2] = {peek(cursor, 0), peek(cursor, 1)};
-    struct bytes below = BYTES_NONE;
-    const bool has_below = below_peek(cursor, &below);
-
     const struct row *newest = rows[0];
     if (newest == NULL || (rows[1] != NULL && is_nearer(cursor, row_key(rows[1]), row_key(newest))))
         newest = rows[1];
+
+    /* A seek in the store would go on to its next row, over whatever was deleted there. */
+    const bool is_known =
+        !cursor->below_is_set && newest != NULL && is_adjacent(cursor, row_key(newest));
+    struct bytes below = BYTES_NONE;
+    const bool has_below = !is_known && below_peek(cursor, &below);
     if (has_below && (newest == NULL || is_nearer(cursor, below, row_key(newest))))
         newest = NULL;
     else if (newest == NULL)
@@ -624,6 +642,8 @@ static bool advance(struct cache_cursor *cursor, const struct stretch *s, bool *
                 (!newest->is_absent && !row_is_void(cursor->cache, newest));
     if (*is_there && is_worth_a_gap(cursor, s))
         note_gap(cursor, s, (struct gap_edge){key, cursor->direction == BACKWARD});
+    if (!*is_there && takes_below) /* the store's next step counts anew */
+        s->passed += cursor->below_passed;
     take(cursor, newest, key);
     if (*is_there)
         *value = value_of(cursor, newest);

@@ -38,7 +38,8 @@ tests_unit_test_cache_SOURCES = tests/unit/test_cache.c tests/unit/test.h
 tests_unit_test_cache_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_cache_LDADD = $(KEYSPACE_LIBS) -lpthread
 
-tests_unit_test_deleted_rows_SOURCES = tests/unit/test_deleted_rows.c tests/unit/test.h
+tests_unit_test_deleted_rows_SOURCES = tests/unit/test_deleted_rows.c tests/unit/test.h \
+	tests/unit/kv_place.h
 tests_unit_test_deleted_rows_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_deleted_rows_LDADD = $(KEYSPACE_LIBS)
 

@@ -90,6 +90,16 @@ struct window *window_read(struct kv *kv, struct kv_range bounds, struct bytes e
     return w;
 }
 
+struct window *window_empty(struct kv_range range)
+{
+    struct draft d = {.near = range.from, .forward = true};
+    set_far(&d, range.to, false);
+    struct window *w = finish(&d);
+    buf_clear(&d.rows);
+    buf_clear(&d.far);
+    return w;
+}
+
 void window_unref(struct window *w)
 {
     if (w != NULL && --w->references == 0)

@@ -14,6 +14,8 @@
 #define PLACES 1024                      /* whose seeks are counted */
 #define HOT_SEEKS 4                      /* earn a window, which costs about as much as they did */
 #define ROW_BYTES_MAX (WINDOW_BYTES / 8) /* of larger rows too few would fit */
+/* Deleted rows that earn an empty one. window_read() counts their older versions too. */
+#define EMPTY_ROWS (KV_NEAR_ROWS / 4)
 
 struct kv_windows {
     struct kv *kv;
@@ -109,23 +111,36 @@ static void make_room(struct kv_windows *all)
     }
 }
 
-static void add_window(struct kv_windows *all, struct kv_range bounds, struct bytes edge,
-                       bool forward)
+/* The part of bounds around an edge, itself in no window, that no window has. */
+static struct kv_range free_part(const struct kv_windows *all, struct kv_range bounds,
+                                 struct bytes edge, bool forward)
 {
     const size_t n = count_below(all, edge, forward);
-    struct window **at = &all->sorted[n];
+    struct window *const *at = &all->sorted[n];
     if (n > 0 && bytes_compare(at[-1]->range.to, bounds.from) > 0)
         bounds.from = at[-1]->range.to;
     if (n < all->count && bytes_compare(at[0]->range.from, bounds.to) < 0)
         bounds.to = at[0]->range.from;
-    struct window *w = window_read(all->kv, bounds, edge, forward);
-    if (w == NULL)
-        return; /* who needs rows that cannot be read will meet the error */
+    return bounds;
+}
+
+static void insert(struct kv_windows *all, struct window *w)
+{
+    const size_t n = count_below(all, w->range.from, true);
+    struct window **at = &all->sorted[n];
     memmove(at + 1, at, (all->count++ - n) * sizeof(struct window *));
     *at = w;
     w->is_used = true;
     all->bytes += w->bytes;
     make_room(all);
+}
+
+static void add_window(struct kv_windows *all, struct kv_range bounds, struct bytes edge,
+                       bool forward)
+{
+    struct window *w = window_read(all->kv, free_part(all, bounds, edge, forward), edge, forward);
+    if (w != NULL) /* who needs rows that cannot be read will meet the error */
+        insert(all, w);
 }
 
 /* --- which places are hot --------------------------------------------------------------------- */
@@ -193,12 +208,32 @@ static bool is_in_range(const struct walk *w, struct bytes edge, bool forward)
     return is_below(w->range.from, edge, forward) && !is_below(w->range.to, edge, forward);
 }
 
+/* The seek from edge has come over many deleted rows. */
+static void add_empty_window(struct walk *w, struct bytes edge, bool forward)
+{
+    if (!w->is_on_row_below && kv_iterator_status(w->below, NULL) != STATUS_OK)
+        return;
+    struct buf far = {0};
+    buf_set(&far, w->is_on_row_below ? kv_iterator_key(w->below)
+                                     : forward ? w->range.to : w->range.from);
+    if (w->is_on_row_below && !forward)
+        buf_append_u8(&far, 0);
+    const struct kv_range passed = {forward ? edge : buf_bytes(&far),
+                                    forward ? buf_bytes(&far) : edge};
+    if (edge.size + far.size <= WINDOW_BYTES && bytes_compare(passed.from, passed.to) < 0)
+        insert(w->all, window_empty(free_part(w->all, passed, edge, forward)));
+    buf_clear(&far);
+}
+
 static bool seek_below(struct walk *w, struct bytes edge, bool forward)
 {
     if (w->below == NULL)
         w->below = (w->is_near ? kv_iterate_near : kv_iterate)(w->all->kv, w->range);
     w->is_on_row_below = window_seek(w->below, edge, forward, &w->passed);
-    count_seek(w, edge, forward);
+    if (w->passed >= EMPTY_ROWS)
+        add_empty_window(w, edge, forward);
+    else
+        count_seek(w, edge, forward);
     return w->is_on_row_below;
 }
 

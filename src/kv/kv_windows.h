@@ -3,7 +3,8 @@
  *
  * A seek in RocksDB goes through the index of each level, and costs as much as ten commands. A
  * window has all rows of its range, so a walk asks the database only beyond it. Places that are
- * visited once get none. For one thread at a time. */
+ * visited once get none, unless the seek came over many deleted rows: that stretch gets an empty
+ * one. For one thread at a time. */
 
 #ifndef KV_KV_WINDOWS_H
 #define KV_KV_WINDOWS_H

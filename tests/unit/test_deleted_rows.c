@@ -5,31 +5,29 @@
 #include <stdio.h>
 
 #include "keyspace/cache.h"
-#include "kv/disk.h"
 #include "kv/kv.h"
-#include "kv/kv_mem.h"
+#include "kv_place.h"
 
-struct place {
-    struct kv_mem_disk *disk;
+struct world {
+    struct place place;
     struct kv *kv;
     struct cache *cache;
 };
 
-static struct cache *open_place(struct place *p)
+static struct cache *open_world(struct world *p, enum place_kind kind)
 {
-    const struct kv_options options = {.path = "state", .create_if_missing = true};
-    struct error e;
-    p->disk = kv_mem_disk_new(1);
-    if (kv_open(kv_mem_disk(p->disk), &options, &p->kv, &e) != STATUS_OK)
-        fail_msg("%s", e.text);
+    place_open(&p->place, kind, 1);
+    const struct kv_options options = {.path = place_path(&p->place, "state"),
+                                       .create_if_missing = true};
+    MUST(kv_open(p->place.disk, &options, &p->kv, error));
     return p->cache = cache_new(p->kv, 100000000);
 }
 
-static void close_place(struct place *p)
+static void close_world(struct world *p)
 {
     cache_free(p->cache);
     kv_close(p->kv);
-    kv_mem_disk_free(p->disk);
+    place_close(&p->place);
 }
 
 static bool next_row(void *context, struct kv_row *row)
@@ -37,7 +35,7 @@ static bool next_row(void *context, struct kv_row *row)
     return cache_cut_next(context, row);
 }
 
-static void flush(struct place *p)
+static void flush(struct world *p)
 {
     struct error e;
     struct cache_cut *cut = cache_cut(p->cache);
@@ -66,20 +64,40 @@ static void del_rows(struct cache *c, int from, int to)
     }
 }
 
-/* How many deleted rows a walk from one end to its first row comes over. */
-static size_t passed_to_first(struct cache *c, enum direction direction, const char *want)
+static struct cache *open_with_tombstones(struct world *p, int rows, int from, int to)
+{
+    struct cache *c = open_world(p, PLACE_REAL); /* the store in memory has none */
+    MUST(kv_hold_compactions(p->kv, true, error));
+    put_rows(c, 0, rows);
+    flush(p);
+    del_rows(c, from, to);
+    flush(p);
+    return c;
+}
+
+/* What a walk from one end to its first row comes over. */
+static struct cache_stats walk_to_first(struct cache *c, enum direction direction, bool is_large,
+                                        const char *want)
 {
     struct cache_stats before, after;
     struct cache_cursor cursor;
     struct bytes key, value;
     cache_stats(c, &before);
     cache_cursor_open(c, &cursor, BYTES("Ia"), BYTES("Ib"), direction);
+    if (is_large)
+        cache_cursor_expect_many(&cursor);
     assert_int_equal(cache_cursor_next(&cursor, &key, &value), want != NULL);
     if (want != NULL)
         assert_true(bytes_equal(key, bytes_from_string(want)));
     cache_cursor_close(&cursor);
     cache_stats(c, &after);
-    return (size_t)(after.passed - before.passed);
+    return (struct cache_stats){.passed = after.passed - before.passed,
+                                .gaps_passed = after.gaps_passed - before.gaps_passed};
+}
+
+static size_t passed_to_first(struct cache *c, enum direction direction, const char *want)
+{
+    return (size_t)walk_to_first(c, direction, false, want).passed;
 }
 
 /* Wherever they are: not written yet, in a running cut, in the store. */
@@ -87,8 +105,8 @@ static void deleted_rows_are_passed_once(void **state)
 {
     (void)state;
     enum { ROWS = 9000, STEP = 1000 };
-    struct place p;
-    struct cache *c = open_place(&p);
+    struct world p;
+    struct cache *c = open_world(&p, PLACE_MEM);
     put_rows(c, 0, ROWS);
     flush(&p);
     struct cache_cut *cut = NULL;
@@ -110,7 +128,79 @@ static void deleted_rows_are_passed_once(void **state)
     assert_int_equal(passed_to_first(c, FORWARD, "Ia0005"), 0);
     cache_del(c, BYTES("Ia0005"));
     assert_true(passed_to_first(c, FORWARD, "Ia4000") <= 8);
-    close_place(&p);
+    close_world(&p);
+}
+
+/* A sliding window just after a flush. */
+static void tombstones_count_though_few_deleted_rows_follow_them(void **state)
+{
+    (void)state;
+    struct world p;
+    struct cache *c = open_with_tombstones(&p, 2000, 0, 1000);
+    del_rows(c, 1000, 1002);
+    assert_true(passed_to_first(c, FORWARD, "Ia1002") >= 1000);
+    assert_int_equal(passed_to_first(c, FORWARD, "Ia1002"), 0);
+    close_world(&p);
+}
+
+static void gaps_join_again_when_the_rows_between_them_are_gone(void **state)
+{
+    (void)state;
+    struct world p;
+    struct cache *c = open_world(&p, PLACE_MEM);
+    put_rows(c, 0, 2000);
+    flush(&p);
+    del_rows(c, 0, 1000);
+    assert_true(passed_to_first(c, FORWARD, "Ia1000") >= 1000);
+    for (int i = 0; i < 1000; i += 10) {
+        put_rows(c, i, i + 1);
+        del_rows(c, i, i + 1);
+    }
+    assert_true(walk_to_first(c, FORWARD, false, "Ia1000").gaps_passed >= 100);
+    assert_int_equal(walk_to_first(c, FORWARD, false, "Ia1000").gaps_passed, 1);
+    close_world(&p);
+}
+
+/* A priority queue: urgent jobs come to lie before the tombstones of all others. */
+static void rows_before_tombstones_are_taken_without_passing_those_each_time(void **state)
+{
+    (void)state;
+    enum { ROWS = 5000, URGENT = 200 };
+    for (int backward = 0; backward < 2; backward++) {
+        struct world p;
+        struct cache *c = open_with_tombstones(&p, ROWS + 1, backward, ROWS + backward);
+        size_t passed = 0;
+        char want[16];
+        put_rows(c, backward ? ROWS - URGENT : 0, backward ? ROWS : URGENT);
+        for (int i = 0; i < URGENT; i++) {
+            const int first = backward ? ROWS - 1 - i : i;
+            snprintf(want, sizeof(want), "Ia%04d", first);
+            passed += walk_to_first(c, backward ? BACKWARD : FORWARD, true, want).passed;
+            del_rows(c, first, first + 1);
+        }
+        assert_in_range(passed, ROWS, 2 * ROWS);
+        close_world(&p);
+    }
+}
+
+/* Each lies further from the next row of the store than all before it. */
+static void a_row_that_cuts_a_gap_is_found_without_the_store(void **state)
+{
+    (void)state;
+    enum { ROWS = 2000 };
+    struct world p;
+    struct cache *c = open_with_tombstones(&p, ROWS, 0, ROWS);
+    char want[16];
+    assert_true(passed_to_first(c, FORWARD, NULL) >= ROWS);
+    for (int i = 1; i < 100; i++) {
+        put_rows(c, ROWS / 2 - i, ROWS / 2 - i + 1);
+        snprintf(want, sizeof(want), "Ia%04d", ROWS / 2 - i);
+        assert_int_equal(passed_to_first(c, FORWARD, want), 0);
+        put_rows(c, ROWS / 2 + i, ROWS / 2 + i + 1);
+        snprintf(want, sizeof(want), "Ia%04d", ROWS / 2 + i);
+        assert_int_equal(passed_to_first(c, BACKWARD, want), 0);
+    }
+    close_world(&p);
 }
 
 /* A queue: what comes and goes between two flushes is not written, and walked over once. */
@@ -118,8 +208,8 @@ static void a_row_made_and_deleted_between_two_cuts_leaves_nothing(void **state)
 {
     (void)state;
     enum { QUEUE = 50, JOBS = 5000 };
-    struct place p;
-    struct cache *c = open_place(&p);
+    struct world p;
+    struct cache *c = open_world(&p, PLACE_MEM);
     char want[16];
     put_rows(c, 0, QUEUE);
     flush(&p);
@@ -137,7 +227,7 @@ static void a_row_made_and_deleted_between_two_cuts_leaves_nothing(void **state)
     assert_int_equal(deleted, QUEUE);
     assert_int_equal(put, QUEUE);
     cache_cut_abandon(c, cut);
-    close_place(&p);
+    close_world(&p);
 }
 
 /* A walk with a bound pauses where it was, and goes on from there. */
@@ -145,8 +235,8 @@ static void a_bounded_walk_pauses_among_deleted_rows(void **state)
 {
     (void)state;
     enum { ROWS = 5000, STEPS = 100 };
-    struct place p;
-    struct cache *c = open_place(&p);
+    struct world p;
+    struct cache *c = open_world(&p, PLACE_MEM);
     struct cache_cursor cursor;
     struct bytes key, value;
     struct buf from = {0};
@@ -169,13 +259,17 @@ static void a_bounded_walk_pauses_among_deleted_rows(void **state)
     assert_true(bytes_equal(buf_bytes(&from), BYTES("Ia4999")));
     assert_in_range(pauses, ROWS / STEPS, ROWS / STEPS + 2);
     buf_clear(&from);
-    close_place(&p);
+    close_world(&p);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(deleted_rows_are_passed_once),
+        cmocka_unit_test(tombstones_count_though_few_deleted_rows_follow_them),
+        cmocka_unit_test(gaps_join_again_when_the_rows_between_them_are_gone),
+        cmocka_unit_test(rows_before_tombstones_are_taken_without_passing_those_each_time),
+        cmocka_unit_test(a_row_that_cuts_a_gap_is_found_without_the_store),
         cmocka_unit_test(a_row_made_and_deleted_between_two_cuts_leaves_nothing),
         cmocka_unit_test(a_bounded_walk_pauses_among_deleted_rows),
     };

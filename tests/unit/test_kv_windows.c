@@ -232,6 +232,26 @@ static void a_window_ends_before_many_deleted_rows(void **state)
     end(&w);
 }
 
+static void deleted_rows_are_sought_through_once_and_only_if_to_their_end(void **state)
+{
+    (void)state;
+    struct world w;
+    begin(&w, PLACE_REAL, ROOMY);
+    set_rows(&w, 10, KEYS - 20, 0);
+    struct kv_iterator *i = kv_windows_iterate_near(w.windows, all_keys());
+    assert_false(kv_iterator_seek(i, key_of(20)));
+    assert_int_equal(kv_iterator_status(i, NULL), STATUS_BUSY);
+    kv_iterator_free(i);
+    for (uint32_t n = 20; n < 30; n++) {
+        i = kv_windows_iterate(w.windows, all_keys());
+        assert_true(kv_iterator_seek(i, key_of(n)));
+        assert_true(bytes_equal(kv_iterator_key(i), key_of(KEYS - 10)));
+        assert_int_equal(kv_iterator_passed(i), n == 20 ? KEYS - 30 : 0);
+        kv_iterator_free(i);
+    }
+    end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -240,6 +260,7 @@ int main(void)
         cmocka_unit_test(windows_follow_the_head_of_a_queue),
         cmocka_unit_test(a_read_that_fails_is_never_the_end_of_the_rows),
         cmocka_unit_test(a_window_ends_before_many_deleted_rows),
+        cmocka_unit_test(deleted_rows_are_sought_through_once_and_only_if_to_their_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
