@@ -27,6 +27,7 @@ struct bytes expire_index_key(struct buf *key, uint64_t deadline, struct bytes m
 void expire_index_put(struct keyspace *k, uint64_t deadline, struct bytes meta_row_key)
 {
     keyspace_row_put(k, expire_index_key(&k->key, deadline, meta_row_key), BYTES_NONE);
+    k->deadlines_set++;
     if (front_put(k, FRONT_DEADLINES, buf_bytes(&k->key)))
         k->front_is_deadline = true;
 }
@@ -120,6 +121,7 @@ uint32_t expire_due(struct keyspace *k, uint32_t limit)
     const struct bytes end = end_of(&until, k->now);
     if (!has_deadlines(k) || bytes_compare(front_key(k, FRONT_DEADLINES), end) >= 0)
         return 0;
+    const uint64_t deadlines_set = k->deadlines_set; /* a hash's next one is none of a writer */
     cache_cursor_open(k->cache, &cursor, front_key(k, FRONT_DEADLINES), end, FORWARD);
     while (deleted < limit && next_entry(k, &cursor, &selected, &key)) {
         front_raise(k, FRONT_DEADLINES, key);
@@ -133,7 +135,13 @@ uint32_t expire_due(struct keyspace *k, uint32_t limit)
     if (deleted < limit && !k->front_is_deadline)
         front_raise(k, FRONT_DEADLINES, end);
     cache_cursor_close(&cursor);
+    k->deadlines_set = deadlines_set;
     return deleted;
+}
+
+uint64_t expire_deadlines_set(const struct keyspace *k)
+{
+    return k->deadlines_set;
 }
 
 uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,

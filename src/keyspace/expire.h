@@ -16,6 +16,9 @@ uint64_t expire_next_deadline(struct keyspace *k, uint64_t until_ms);
  * keyspace_take_expired(); returns how many. */
 uint32_t expire_due(struct keyspace *k, uint32_t limit);
 
+/* How many deadlines writes gave to keys and fields since keyspace_open(). */
+uint64_t expire_deadlines_set(const struct keyspace *k);
+
 /* Tells the rows that expire_due(limit) would read from the store at now_ms, up to missing_max of
  * them. Returns a limit with which it reads no others: limit itself, unless there are more. */
 struct expire_look {

@@ -2,11 +2,16 @@
 
 #include "keyspace/grave_survey.h"
 
+#include <stdlib.h>
+
+#include "base/panic.h"
 #include "keyspace/meta.h"
 #include "kv/kv.h"
 
+#define GRAVES_MAX 64                    /* each costs a seek on the disk */
 #define READ_BYTES_MAX ((size_t)8 << 20) /* each survey begins with a seek and no read-ahead */
 #define FOUND_BYTES_MAX ((size_t)1 << 20)
+#define OWED_BYTES_MAX ((size_t)256 << 20) /* for rows_min: a stop or a snapshot waits for it */
 
 void grave_bounds(const struct grave *g, uint8_t *lower, uint8_t *upper)
 {
@@ -41,8 +46,19 @@ static bool is_wanted(const struct grave *g, struct bytes key, struct remains re
     return !g->is_large || remains.due != 0 || remains.version != 0;
 }
 
+struct amount {
+    size_t rows, bytes;
+};
+
+static bool goes_on(const struct grave_survey *s, struct amount read)
+{
+    if (s->done + read.rows < s->rows_min)
+        return read.bytes < OWED_BYTES_MAX;
+    return s->done < GRAVES_MAX && read.bytes < READ_BYTES_MAX && s->found.size < FOUND_BYTES_MAX;
+}
+
 /* false: it has not come to its end. */
-static bool survey_grave(struct grave_survey *s, struct kv *store, size_t *read_bytes)
+static bool survey_grave(struct grave_survey *s, struct kv *store, struct amount *read)
 {
     const struct grave *g = &s->graves[s->done];
     uint8_t lower[VERSION_GRAVE_SIZE], upper[VERSION_GRAVE_SIZE];
@@ -54,13 +70,13 @@ static bool survey_grave(struct grave_survey *s, struct kv *store, size_t *read_
         rest.from = buf_bytes(&s->place);
     struct kv_iterator *i = kv_iterate_once(store, rest);
     bool has_row = kv_iterator_first(i);
-    for (; has_row && *read_bytes < READ_BYTES_MAX && s->found.size < FOUND_BYTES_MAX;
-         has_row = kv_iterator_next(i)) {
+    for (; has_row && goes_on(s, *read); has_row = kv_iterator_next(i)) {
         const struct bytes key = kv_iterator_key(i), row = kv_iterator_value(i);
         const struct remains remains = remains_of(key, row);
         if (is_wanted(g, key, remains))
             note(s, key, remains);
-        *read_bytes += key.size + row.size;
+        read->rows++;
+        read->bytes += key.size + row.size;
     }
     buf_reset(&s->place);
     if (has_row)
@@ -70,15 +86,23 @@ static bool survey_grave(struct grave_survey *s, struct kv *store, size_t *read_
     return !has_row && s->status == STATUS_OK;
 }
 
+void grave_survey_init(struct grave_survey *s, struct bytes graves, size_t rows_min)
+{
+    const size_t count = MIN(graves.size / sizeof(struct grave), MAX(rows_min, (size_t)GRAVES_MAX));
+    *s = (struct grave_survey){xmalloc(count * sizeof(struct grave)), count, .rows_min = rows_min};
+    memcpy(s->graves, graves.data, count * sizeof(struct grave));
+}
+
 void grave_survey_run(struct grave_survey *s, struct kv *store)
 {
-    size_t read_bytes = 0;
-    for (; s->done < s->count && survey_grave(s, store, &read_bytes); s->done++)
+    struct amount read = {0};
+    for (; s->done < s->count && goes_on(s, read) && survey_grave(s, store, &read); s->done++)
         note(s, BYTES_NONE, (struct remains){0});
 }
 
 void grave_survey_clear(struct grave_survey *s)
 {
+    free(s->graves);
     buf_clear(&s->place);
     buf_clear(&s->found);
     *s = (struct grave_survey){0};

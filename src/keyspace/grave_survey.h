@@ -41,18 +41,19 @@ struct finding {
     uint32_t key_size; /* of the row's key, which follows; 0: the store has no further row */
 };
 
-#define SURVEY_GRAVES 64 /* each costs a seek on the disk */
-
 struct grave_survey {
-    struct grave graves[SURVEY_GRAVES];
+    struct grave *graves;
     size_t count, done;
+    size_t rows_min;
     struct buf place; /* where the first that is not done goes on; empty: at its start */
     struct buf found; /* findings; of a large database X rows, or keys with remains */
     enum status status;
     struct error error;
 };
 
-/* Reads some megabytes at most. */
+/* Of the first of these graves, a struct grave each. */
+void grave_survey_init(struct grave_survey *s, struct bytes graves, size_t rows_min);
+/* Reads some megabytes at most, unless that is less than rows_min; a grave counts as a row. */
 void grave_survey_run(struct grave_survey *s, struct kv *store);
 void grave_survey_clear(struct grave_survey *s);
 

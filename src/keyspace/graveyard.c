@@ -156,6 +156,11 @@ uint64_t graveyard_purged(const struct keyspace *k)
     return k->purged_graves;
 }
 
+uint64_t graveyard_rows_written(const struct keyspace *k)
+{
+    return k->mortal_rows;
+}
+
 /* --- rows and ends of graves ------------------------------------------------------------------ */
 
 /* What hangs on the row goes, or is buried in turn. */
@@ -353,14 +358,17 @@ bool graveyard_wants_flush(const struct keyspace *k)
 
 /* --- surveys ---------------------------------------------------------------------------------- */
 
-bool graveyard_survey_begin(struct keyspace *k, struct grave_survey *s)
+bool graveyard_has_stored(const struct keyspace *k)
+{
+    return k->graves.stored.size > 0;
+}
+
+bool graveyard_survey_begin(struct keyspace *k, size_t rows, struct grave_survey *s)
 {
     const struct graves *all = &k->graves;
     if (all->stored.size == 0 || all->found.size > 0)
         return false;
-    *s = (struct grave_survey){
-        .count = MIN(all->stored.size / sizeof(struct grave), (size_t)SURVEY_GRAVES)};
-    memcpy(s->graves, buf_data(&all->stored), s->count * sizeof(struct grave));
+    grave_survey_init(s, buf_bytes(&all->stored), rows);
     buf_append_bytes(&s->place, buf_bytes(&all->stored_place));
     return true;
 }

@@ -547,6 +547,7 @@ void keyspace_row_put(struct keyspace *k, struct bytes key, struct bytes value)
 {
     CHECK(k->in_entry);
     keyspace_digest_add(k, key, value); /* before: value may lie in the row */
+    k->mortal_rows += bytes_data(key)[0] == 'I' || bytes_data(key)[0] == 'G';
     cache_put(k->cache, key, value);
 }
 

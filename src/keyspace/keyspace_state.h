@@ -82,11 +82,13 @@ struct keyspace {
 
     struct buf fronts[FRONTS];
     bool front_is_deadline; /* at FRONT_DEADLINES is a row of a database that is there */
+    uint64_t deadlines_set; /* expire_deadlines_set() */
 
     struct key_sizes sizes;
 
     struct graves graves;
     uint64_t purged_graves; /* since it was opened; of this node alone */
+    uint64_t mortal_rows;   /* graveyard_rows_written() */
 };
 
 #define APPLIED_ROW "Sapplied"

@@ -310,6 +310,7 @@ void object_save(struct object *o)
     count_size(o, o->type);
     save_row(o);
     d->size += !o->existed;
+    o->keyspace->mortal_rows += !o->existed;
     if (!o->existed)
         note_use(o); /* a new key is no older than now, whoever made it */
     d->used_bytes += o->size_bytes - o->old_size_bytes;

@@ -62,6 +62,7 @@ void object_set_field_deadline(struct object *o, struct bytes field, uint64_t de
         uint8_t value[DEADLINE_SIZE];
         put_be64(value, deadline_ms);
         object_put(o, SPACE_DEADLINE, field, bytes_of(value, sizeof(value)));
+        o->keyspace->deadlines_set++;
     }
     if ((old == 0) != (deadline_ms == 0))
         count_timed(o, old == 0);

@@ -1,5 +1,8 @@
 /* expiry.c -- the leader's expiry timer (ARCHITECTURE §3.6 step 2): keys leave by the log, proposed
- * by the leader when the first of them is due. One request at a time; while more are due, again. */
+ * by the leader when the first of them is due. One request at a time; while more are due, again.
+ *
+ * Pipelines set any number of deadlines while one request is replicated. So the next one takes that
+ * many keys more: else what is due would pile up for as long as they go on. */
 
 #include "node/shard_internal.h"
 
@@ -7,7 +10,9 @@
 #include "keyspace/expire.h"
 #include "raft/types.h"
 
-#define EXPIRE_LIMIT 1024     /* keys of one request */
+#define EXPIRE_LIMIT 1024     /* keys of one request, */
+#define EXPIRE_ROWS 128       /* of which so many from files: all wait for them, some 5 ms */
+#define GAINED_MAX 65536      /* more of both, for what writers have set meanwhile */
 #define LOOK_EVERY_MS ((uint64_t)100) /* a deadline set meanwhile waits so long; readers do not */
 #define LOOK_LEAST_US 1000    /* between two looks */
 
@@ -21,10 +26,14 @@ static bool is_on(struct shard *s)
     return s->role == RAFT_LEADER && machine_active_expire(s->machine);
 }
 
-static void propose_expiry(struct shard *s, uint64_t now_ms)
+static void propose_expiry(struct shard *s, uint64_t now_ms, bool follows_another)
 {
+    const uint64_t set = expire_deadlines_set(s->keyspace);
+    const uint32_t gained = follows_another ? (uint32_t)MIN(set - s->expiry_set, GAINED_MAX) : 0;
+    const struct expire_look look = {now_ms, EXPIRE_LIMIT + gained, EXPIRE_ROWS + gained};
     uint8_t limit[4];
-    put_le32(limit, fetch_for_expiry(s, now_ms, EXPIRE_LIMIT));
+    s->expiry_set = set;
+    put_le32(limit, fetch_for_expiry(s, look));
     const struct bytes args[] = {bytes_of(limit, sizeof(limit)), BYTES_NONE};
     const struct request r = {.kind = REQ_EXPIRE_DUE, .args = args, .arg_count = ARRAY_COUNT(args)};
     propose_add(s, &r, NULL)->has_expiry = true;
@@ -37,6 +46,7 @@ void expiry_turn(struct shard *s)
         return;
     if (!is_on(s)) { /* a follower looks as well, so that expire_due() finds nothing to pass over */
         expire_next_deadline(s->keyspace, keyspace_applied(s->keyspace).clock_ms);
+        s->expiry_deadline_ms = 0;
         s->expiry_at_us = s->now_us + LOOK_EVERY_MS * 1000;
         return;
     }
@@ -45,6 +55,7 @@ void expiry_turn(struct shard *s)
     /* Still there after its expiry was applied: the log's clock is behind ours, let it come. */
     const bool again = deadline_ms == s->expiry_deadline_ms &&
                        deadline_ms > keyspace_applied(s->keyspace).clock_ms;
+    const bool follows_another = s->expiry_deadline_ms != 0;
     s->expiry_deadline_ms = 0;
     if (deadline_ms == 0 || deadline_ms > now_ms || again) {
         const uint64_t left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : LOOK_EVERY_MS;
@@ -52,7 +63,7 @@ void expiry_turn(struct shard *s)
         return;
     }
     s->expiry_deadline_ms = deadline_ms;
-    propose_expiry(s, now_ms);
+    propose_expiry(s, now_ms, follows_another);
 }
 
 void expiry_ended(struct shard *s)

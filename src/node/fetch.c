@@ -27,7 +27,6 @@
 
 #define FETCHES_MAX 16384 /* at once, for entries and again for others; the loop reads the rest */
 #define ROWS_FIRST 256    /* of one request or entry at once; four times as many with each pass */
-#define EXPIRY_ROWS 128   /* of one request of the expiry timer: all wait for them, some 5 ms */
 #define QUICK_ROWS 256    /* of one request that the loop finds in files itself: 2 to 4 ms */
 #define FEW_ARGS 3        /* a key and an element */
 #define IDLE_MAX 256      /* struct fetch that are kept for later */
@@ -353,14 +352,10 @@ void fetch_ahead(struct shard *s, struct bytes key, struct awaited awaited)
     begin(&(struct search){.shard = s, .awaited = awaited}, key, NULL);
 }
 
-uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit)
+uint32_t fetch_for_expiry(struct shard *s, struct expire_look look)
 {
-    if (!fetch_may_begin(s))
-        return limit;
-    const uint32_t fewer =
-        expire_tell_missing(s->keyspace, (struct expire_look){now_ms, limit, EXPIRY_ROWS},
-                            &(struct missing_rows){fetch_row, &(struct search){.shard = s}});
-    return uses_threads(s, false) ? fewer : limit;
+    const struct missing_rows missing = {fetch_row, &(struct search){.shard = s}};
+    return fetch_may_begin(s) ? expire_tell_missing(s->keyspace, look, &missing) : look.limit;
 }
 
 void fetch_for_entry(struct shard *s, struct committed *entry)

@@ -1,9 +1,11 @@
 /* purge.c -- the slices in which the data loop purges graves, and the surveys in which a worker
  * reads their rows in the store for it (keyspace/graveyard.h).
  *
- * Graves of objects come as fast as clients delete, so their slices keep a fixed pace. A flushed
- * database may be gigabytes on the disk: beside clients its slices are bounded by time, and its
- * surveys pause for as long as they take. */
+ * Slices keep a fixed pace while clients leave time for it. But a turn may apply any number of rows
+ * that will be buried, so slices and surveys take at least twice what was written since the last:
+ * else graves would pile up for as long as the load lasts. A flushed database may be gigabytes on
+ * the disk: beside clients its slices are bounded by time, and its surveys pause for as long as
+ * they take. */
 
 #include "node/shard_internal.h"
 
@@ -15,10 +17,18 @@
 #define PAUSE_US 1000 /* before the next, so that others have most of the time; */
 #define PAUSE_TIMES 8 /* in a database beside clients, so many times the slice, */
 #define PAUSE_US_MAX 50000
+#define ROWS_PER_WRITTEN 2
+#define SURVEY_ROWS_MAX 262144 /* some 20 MB of findings */
 
 static uint64_t served(const struct shard *s)
 {
     return s->applied_index + s->reads;
+}
+
+/* Rows that keep up with those written since the count was at then. */
+static size_t owed_since(const struct shard *s, uint64_t then)
+{
+    return ROWS_PER_WRITTEN * (graveyard_rows_written(s->keyspace) - then);
 }
 
 static void survey_work(struct job *job)
@@ -48,8 +58,10 @@ static void survey_if_needed(struct shard *s)
         s->purging = true; /* later */
         return;
     }
-    if (!graveyard_survey_begin(s->keyspace, &p->survey))
+    const size_t rows = MIN(owed_since(s, p->written_at_survey), SURVEY_ROWS_MAX);
+    if (!graveyard_survey_begin(s->keyspace, rows, &p->survey))
         return;
+    p->written_at_survey = p->written;
     p->is_surveying = true;
     p->survey_us = s->now_us;
     p->kv = state_store_kv(s->o.store);
@@ -60,15 +72,19 @@ static void survey_if_needed(struct shard *s)
 void purge_turn(struct shard *s)
 {
     struct purge *p = &s->purge;
-    if (!s->purging || s->now_us < p->next_us || cache_is_pressed(s->cache))
+    const size_t owed = owed_since(s, p->written);
+    if (!s->purging || (s->now_us < p->next_us && owed < ROWS_MAX) || cache_is_pressed(s->cache))
         return;
+    if (!graveyard_has_stored(s->keyspace))
+        p->written_at_survey = p->written;
+    p->written = graveyard_rows_written(s->keyspace);
     const bool gives_way = served(s) != p->served && graveyard_walks_database(s->keyspace);
     const uint32_t rows = gives_way ? MAX(p->rows, ROWS_MIN) : ROWS_MAX;
     s->purging = graveyard_count(s->keyspace) > 0;
     if (!s->purging)
         return;
     const uint64_t began_us = s->o.clock.boot_us(s->o.clock.context);
-    s->purging = graveyard_purge(s->keyspace, rows) > 0;
+    s->purging = graveyard_purge(s->keyspace, MAX(rows, owed)) > 0;
     const uint64_t now_us = s->o.clock.boot_us(s->o.clock.context), took_us = now_us - began_us;
     p->served = served(s);
     p->rows = took_us > SLICE_US ? rows / 2 : MIN(2 * rows, ROWS_MAX);

@@ -4,6 +4,7 @@
 #define NODE_SHARD_INTERNAL_H
 
 #include "base/heap.h"
+#include "keyspace/expire.h"
 #include "keyspace/graveyard.h"
 #include "keyspace/keyspace.h"
 #include "node/batch.h"
@@ -97,6 +98,7 @@ struct purge {
     uint64_t next_us;
     uint64_t served; /* entries and reads, up to the last slice */
     uint32_t rows;   /* that fit into a slice */
+    uint64_t written, written_at_survey; /* graveyard_rows_written() at the last slice, survey */
     bool is_surveying;
     uint64_t survey_us, next_survey_us; /* when it began; when the next one may */
     struct job job;
@@ -191,6 +193,7 @@ struct shard {
     /* expiry.c */
     bool expiry_proposed;
     uint64_t expiry_at_us, expiry_deadline_ms, expiry_worst_us; /* the last: until it is taken */
+    uint64_t expiry_set; /* expire_deadlines_set() at the last request */
 
     /* eviction.c */
     struct evictor *evictor;
@@ -302,8 +305,8 @@ void fetch_for_entry(struct shard *s, struct committed *entry);
 void fetch_for_write(struct shard *s, const struct request *r);
 bool fetch_expects_cold_writes(const struct shard *s); /* they have, and the disk is slow */
 bool fetch_outlasts_replication(const struct shard *s); /* even that of one row */
-/* The same for keys that are due. Returns a limit, at most this one, that keeps the wait short. */
-uint32_t fetch_for_expiry(struct shard *s, uint64_t now_ms, uint32_t limit);
+/* The same for keys that are due. Returns the limit of expire_tell_missing(). */
+uint32_t fetch_for_expiry(struct shard *s, struct expire_look look);
 /* For a write that fetch_for_write() would not look at: whether writes begin to lack rows. */
 void fetch_sample(struct shard *s, const struct request *r);
 void fetch_free_all(struct shard *s);

@@ -10,7 +10,7 @@ static inline size_t purge_some(struct keyspace *k, struct kv *store, size_t lim
 {
     struct grave_survey survey;
     const size_t seen = graveyard_purge(k, limit);
-    if (!graveyard_survey_begin(k, &survey))
+    if (!graveyard_survey_begin(k, 0, &survey))
         return seen;
     grave_survey_run(&survey, store);
     graveyard_survey_end(k, &survey);

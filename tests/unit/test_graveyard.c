@@ -231,7 +231,7 @@ static void a_flush_beside_a_survey_leaves_no_row_behind(void **state)
     object_delete(&o);
     object_close(&o);
     world_end(&w);
-    while (!graveyard_survey_begin(w.k, &survey))
+    while (!graveyard_survey_begin(w.k, 0, &survey))
         assert_true(graveyard_purge(w.k, 64) > 0);
     assert_int_equal(world_count_rows(&w, 'I'), 400);
     grave_survey_run(&survey, w.kv);
@@ -298,7 +298,7 @@ static void a_store_that_cannot_be_read_ends_no_grave(void **state)
     flush(&w, 0);
     world_flush(&w);
     graveyard_purge(w.k, 64);
-    assert_true(graveyard_survey_begin(w.k, &survey));
+    assert_true(graveyard_survey_begin(w.k, 0, &survey));
     kv_mem_disk_fault(w.disk, KV_MEM_FAIL, 1);
     grave_survey_run(&survey, w.kv);
     assert_int_equal(survey.status, STATUS_IO);

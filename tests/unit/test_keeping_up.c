@@ -1,0 +1,141 @@
+/* test_keeping_up.c -- expiry and the purge beside writers that leave them no pause. */
+
+#include "test.h"
+
+#include <stdio.h>
+
+#include "cold_world.h"
+
+#include "keyspace/graveyard.h"
+
+#define ROUNDS 20
+#define CACHE_BYTES ((size_t)64 << 20)
+
+static void write_each(struct sw_world *w, const char *before, int first, int count,
+                       const char *behind)
+{
+    char text[64];
+    for (int i = first; i < first + count; i++) {
+        snprintf(text, sizeof(text), "%s%d%s", before, i, behind);
+        sw_write(w, NULL, text);
+    }
+}
+
+static void pass_round(struct sw_world *w)
+{
+    w->now_us += 100000;
+    w->wall_ms += 100;
+    sw_round(w);
+    sw_work(w);
+}
+
+static uint64_t key_count(struct sw_world *w)
+{
+    return keyspace_size(shard_keyspace(w->shard), 0);
+}
+
+static void begin(struct sw_world *w)
+{
+    sw_init(w, CACHE_BYTES, 64);
+    sw_lead(w);
+    sw_raise_level(w, FEATURE_LEVEL_MAX);
+    sw_settle(w);
+}
+
+static void keys_expire_as_fast_as_they_are_written(void **state)
+{
+    (void)state;
+    enum { WRITES = 2000 };
+    struct sw_world w;
+    begin(&w);
+    for (int round = 0; round < ROUNDS; round++) {
+        write_each(&w, "SET key:", round * WRITES, WRITES, " v PX 1");
+        pass_round(&w);
+        assert_in_range(key_count(&w), 0, 5 * WRITES);
+    }
+    sw_clear(&w);
+}
+
+static void fields_expire_as_fast_as_they_are_written(void **state)
+{
+    (void)state;
+    enum { WRITES = 400 };
+    struct sw_world w;
+    begin(&w);
+    for (int round = 0; round < ROUNDS; round++) {
+        write_each(&w, "HSETEX key:", round * WRITES, WRITES, " PX 1 FIELDS 5 a 1 b 2 c 3 d 4 e 5");
+        pass_round(&w);
+        assert_in_range(key_count(&w), 0, 5 * WRITES);
+    }
+    sw_clear(&w);
+}
+
+/* Neither deadlines that were set long before, nor files that are quick, make an entry long. */
+static void without_writers_few_keys_of_files_expire_at_once(void **state)
+{
+    (void)state;
+    enum { KEYS = 1000 };
+    struct sw_world w;
+    begin(&w);
+    write_each(&w, "SET key:", 0, KEYS, " v PX 60000");
+    forget_rows(&w);
+    measure_reads(&w, 0);
+    write_each(&w, "SET later:", 0, KEYS, " v PX 600000");
+    sw_settle(&w);
+    w.wall_ms += 60000;
+    w.now_us += 60000000;
+    for (int round = 0; round < ROUNDS; round++) {
+        const uint64_t before = key_count(&w);
+        pass_round(&w);
+        assert_in_range(before - key_count(&w), 0, KEYS / 4); /* 128, and some in memory */
+    }
+    assert_int_equal(key_count(&w), KEYS);
+    sw_clear(&w);
+}
+
+static void rows_are_purged_as_fast_as_they_are_buried(void **state)
+{
+    (void)state;
+    enum { WRITES = 10 };
+    struct sw_world w;
+    begin(&w);
+    write_each(&w, "HSET h f", 0, 600, " v");
+    for (int round = 0; round < ROUNDS; round++) {
+        write_each(&w, "COPY h copy:", 0, WRITES, " REPLACE");
+        pass_round(&w);
+        assert_in_range(graveyard_count(shard_keyspace(w.shard)), 0, WRITES);
+    }
+    assert_int_equal(graveyard_purged(shard_keyspace(w.shard)), (ROUNDS - 2) * WRITES);
+    sw_clear(&w);
+}
+
+static void surveys_take_as_many_graves_as_come(void **state)
+{
+    (void)state;
+    enum { WRITES = 200 };
+    struct sw_world w;
+    begin(&w);
+    write_each(&w, "SETRANGE key:", 0, ROUNDS * WRITES, " 1048576 x"); /* one row each */
+    forget_rows(&w);
+    w.holds_fetches = false;
+    for (int round = 0; round < ROUNDS; round++) {
+        write_each(&w, "SETRANGE new:", round * WRITES, WRITES, " 1048576 x");
+        write_each(&w, "DEL key:", round * WRITES, WRITES, "");
+        pass_round(&w);
+        assert_in_range(graveyard_count(shard_keyspace(w.shard)), 0, 3 * WRITES);
+    }
+    assert_in_range(graveyard_purged(shard_keyspace(w.shard)), (ROUNDS - 4) * WRITES, UINT32_MAX);
+    sw_clear(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(keys_expire_as_fast_as_they_are_written),
+        cmocka_unit_test(fields_expire_as_fast_as_they_are_written),
+        cmocka_unit_test(without_writers_few_keys_of_files_expire_at_once),
+        cmocka_unit_test(rows_are_purged_as_fast_as_they_are_buried),
+        cmocka_unit_test(surveys_take_as_many_graves_as_come),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
