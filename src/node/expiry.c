@@ -2,7 +2,7 @@
  * by the leader when the first of them is due. One request at a time; while more are due, again.
  *
  * Pipelines set any number of deadlines while one request is replicated. So the next one takes that
- * many keys more: else what is due would pile up for as long as they go on. */
+ * many keys more, and a quarter to catch up: else what is due would pile up while they go on. */
 
 #include "node/shard_internal.h"
 
@@ -29,7 +29,8 @@ static bool is_on(struct shard *s)
 static void propose_expiry(struct shard *s, uint64_t now_ms, bool follows_another)
 {
     const uint64_t set = expire_deadlines_set(s->keyspace);
-    const uint32_t gained = follows_another ? (uint32_t)MIN(set - s->expiry_set, GAINED_MAX) : 0;
+    const uint64_t since = follows_another ? set - s->expiry_set : 0;
+    const uint32_t gained = (uint32_t)MIN(since + since / 4, GAINED_MAX);
     const struct expire_look look = {now_ms, EXPIRE_LIMIT + gained, EXPIRE_ROWS + gained};
     uint8_t limit[4];
     s->expiry_set = set;
