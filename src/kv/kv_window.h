@@ -21,7 +21,8 @@ struct window {
 /* The rows from edge on, or those before it, within bounds and as far as they come cheaply. It has
  * one reference. NULL: nothing was learned, or a read failed. */
 struct window *window_read(struct kv *kv, struct kv_range bounds, struct bytes edge, bool forward);
-struct window *window_empty(struct kv_range range); /* of one that is known to have no row */
+/* Of a range that is known to have no row. */
+struct window *window_empty(struct kv_range range);
 void window_unref(struct window *w); /* NULL is fine */
 uint32_t window_count_before(const struct window *w, struct bytes key);
 
