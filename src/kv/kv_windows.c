@@ -213,9 +213,9 @@ static void add_empty_window(struct walk *w, struct bytes edge, bool forward)
 {
     if (!w->is_on_row_below && kv_iterator_status(w->below, NULL) != STATUS_OK)
         return;
+    const struct bytes bound = forward ? w->range.to : w->range.from;
     struct buf far = {0};
-    buf_set(&far, w->is_on_row_below ? kv_iterator_key(w->below)
-                                     : forward ? w->range.to : w->range.from);
+    buf_set(&far, w->is_on_row_below ? kv_iterator_key(w->below) : bound);
     if (w->is_on_row_below && !forward)
         buf_append_u8(&far, 0);
     const struct kv_range passed = {forward ? edge : buf_bytes(&far),
