@@ -604,11 +604,9 @@ void cache_cursor_note_last(struct cache_cursor *cursor)
 /* No key lies between the walk and this one, as at the end of a gap that its row has cut. */
 static bool is_adjacent(const struct cache_cursor *cursor, struct bytes key)
 {
-    const struct bytes place = cursor->place;
     if (cursor->inclusive)
-        return bytes_equal(place, key);
-    return cursor->direction == BACKWARD && place.size == key.size + 1 &&
-           bytes_data(place)[key.size] == 0 && bytes_has_prefix(place, key);
+        return bytes_equal(cursor->place, key);
+    return cursor->direction == BACKWARD && is_right_behind(cursor->place, key);
 }
 
 /* Moves to the next key of any source; *is_there: it has a value. False: the end. */

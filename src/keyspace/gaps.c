@@ -12,10 +12,7 @@ static int compare(struct bytes key, struct gap_edge edge)
     const int order = bytes_compare(key, edge.key);
     if (!edge.is_behind || order < 0)
         return order;
-    /* Right behind a key comes the same with a zero at its end. */
-    const bool is_next = key.size == edge.key.size + 1 && bytes_has_prefix(key, edge.key) &&
-                         bytes_data(key)[edge.key.size] == 0;
-    return order == 0 ? -1 : is_next ? 0 : 1;
+    return order == 0 ? -1 : is_right_behind(key, edge.key) ? 0 : 1;
 }
 
 static size_t edge_size(struct gap_edge edge)

@@ -42,6 +42,13 @@ struct gap_edge {
     bool is_behind;
 };
 
+/* Right behind a key comes the same with a zero at its end. */
+static inline bool is_right_behind(struct bytes key, struct bytes before)
+{
+    return key.size == before.size + 1 && bytes_data(key)[before.size] == 0 &&
+           bytes_has_prefix(key, before);
+}
+
 static inline struct bytes gap_from(const struct gap *gap)
 {
     return bytes_of(gap->bytes, gap->from_size);
