@@ -42,32 +42,29 @@ static void begin(struct sw_world *w)
     sw_settle(w);
 }
 
-static void keys_expire_as_fast_as_they_are_written(void **state)
+/* Each round writes so many new keys, which are due at once. */
+static void assert_expiry_keeps_up(const char *before, int writes, const char *behind)
 {
-    (void)state;
-    enum { WRITES = 2000 };
     struct sw_world w;
     begin(&w);
     for (int round = 0; round < ROUNDS; round++) {
-        write_each(&w, "SET key:", round * WRITES, WRITES, " v PX 1");
+        write_each(&w, before, round * writes, writes, behind);
         pass_round(&w);
-        assert_in_range(key_count(&w), 0, 5 * WRITES);
+        assert_in_range(key_count(&w), 0, 5 * writes);
     }
     sw_clear(&w);
+}
+
+static void keys_expire_as_fast_as_they_are_written(void **state)
+{
+    (void)state;
+    assert_expiry_keeps_up("SET key:", 2000, " v PX 1");
 }
 
 static void fields_expire_as_fast_as_they_are_written(void **state)
 {
     (void)state;
-    enum { WRITES = 400 };
-    struct sw_world w;
-    begin(&w);
-    for (int round = 0; round < ROUNDS; round++) {
-        write_each(&w, "HSETEX key:", round * WRITES, WRITES, " PX 1 FIELDS 5 a 1 b 2 c 3 d 4 e 5");
-        pass_round(&w);
-        assert_in_range(key_count(&w), 0, 5 * WRITES);
-    }
-    sw_clear(&w);
+    assert_expiry_keeps_up("HSETEX key:", 400, " PX 1 FIELDS 5 a 1 b 2 c 3 d 4 e 5");
 }
 
 /* Neither deadlines that were set long before, nor files that are quick, make an entry long. */
