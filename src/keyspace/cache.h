@@ -138,6 +138,7 @@ struct cache_cursor {
     bool is_small, is_large, is_last, skips_store, has_image;
     bool below_is_set, below_is_valid, below_is_taken; /* it stands on what was given last */
     uint64_t below_passed;     /* deleted rows in the store on the way to where below stands */
+    uint64_t below_steps;      /* the same of its last move; gaps take nothing off */
     struct gap_watch gaps;
     uint64_t steps, steps_max; /* see cache_cursor_set_steps() */
     bool is_paused;

@@ -301,7 +301,7 @@ static bool below_check(struct cache_cursor *cursor, bool is_valid)
     cursor->below_is_valid = is_valid;
     if (cursor->has_image)
         return is_valid;
-    cursor->below_passed = kv_iterator_passed(cursor->below);
+    cursor->below_passed = cursor->below_steps = kv_iterator_passed(cursor->below);
     cursor->cache->passed += cursor->below_passed;
     cursor->steps += cursor->below_passed;
     return is_valid;
@@ -670,6 +670,14 @@ static bool is_next_in_image(const struct cache_cursor *cursor)
            has_passed_level(cursor, 0) && has_passed_level(cursor, 1);
 }
 
+/* Who goes on from a pause passes again what lies before the store's next row. So a walk first does
+ * as much other work: else each of its slices might gain one row for the same million. */
+static bool pauses(const struct cache_cursor *cursor)
+{
+    const uint64_t again = cursor->below_is_taken ? 0 : cursor->below_steps;
+    return cursor->steps_max > 0 && cursor->steps >= MAX(cursor->steps_max, 2 * again);
+}
+
 bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct bytes *value)
 {
     if (is_next_in_image(cursor)) {
@@ -680,7 +688,7 @@ bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct by
     }
     struct stretch s = stretch_from(cursor);
     for (bool is_there = false; !is_there; s.passed++) {
-        cursor->is_paused = cursor->steps_max > 0 && cursor->steps >= cursor->steps_max;
+        cursor->is_paused = pauses(cursor);
         if (cursor->is_paused) {
             note_gap(cursor, &s, edge_of(cursor, cursor->place, cursor->inclusive));
             return false;

@@ -262,6 +262,37 @@ static void a_bounded_walk_pauses_among_deleted_rows(void **state)
     close_world(&p);
 }
 
+static void a_bounded_walk_does_not_pass_the_same_tombstones_at_each_pause(void **state)
+{
+    (void)state;
+    enum { ROWS = 5000, NEW = 1000, STEPS = 100 };
+    struct world p;
+    struct cache_stats before, after;
+    struct buf from = {0};
+    struct cache *c = open_with_tombstones(&p, ROWS, 0, ROWS - 1);
+    put_rows(c, 0, NEW);
+    cache_stats(c, &before);
+    int rows = 0;
+    for (bool is_paused = true; is_paused;) {
+        struct cache_cursor cursor;
+        struct bytes key, value;
+        cache_cursor_open(c, &cursor, BYTES("Ia"), BYTES("Ib"), FORWARD);
+        cache_cursor_set_steps(&cursor, STEPS);
+        cache_cursor_seek(&cursor, buf_bytes(&from));
+        while (cache_cursor_next(&cursor, &key, &value))
+            rows++;
+        is_paused = cursor.is_paused;
+        buf_set(&from, cursor.place);
+        buf_append_u8(&from, '!'); /* the next key, and not known to be */
+        cache_cursor_close(&cursor);
+    }
+    cache_stats(c, &after);
+    assert_int_equal(rows, NEW + 1);
+    assert_in_range(after.passed - before.passed, ROWS / 2, 4 * ROWS);
+    buf_clear(&from);
+    close_world(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -272,6 +303,7 @@ int main(void)
         cmocka_unit_test(a_row_that_cuts_a_gap_is_found_without_the_store),
         cmocka_unit_test(a_row_made_and_deleted_between_two_cuts_leaves_nothing),
         cmocka_unit_test(a_bounded_walk_pauses_among_deleted_rows),
+        cmocka_unit_test(a_bounded_walk_does_not_pass_the_same_tombstones_at_each_pause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
