@@ -292,7 +292,10 @@ static void clusterscan(struct exec *x)
 static void randomkey(struct exec *x)
 {
     struct buf name = {0};
-    if (keyspace_random_key(x->keyspace, x->db, x->chance, &name))
+    enum status found = keyspace_random_key(x->keyspace, x->db, x->chance, LONG_READ_ROWS, &name);
+    if (found == STATUS_BUSY && !long_read_takes_keys(x, UINT64_MAX)) /* nearly all may be due */
+        found = keyspace_random_key(x->keyspace, x->db, x->chance, 0, &name);
+    if (found == STATUS_OK)
         reply_bulk(x, buf_bytes(&name));
     else
         reply_null(x);

@@ -232,9 +232,11 @@ void key_cursor_set_steps(struct key_cursor *cursor, uint64_t steps_max);
 bool key_cursor_is_paused(const struct key_cursor *cursor, uint64_t *position);
 void key_cursor_close(struct key_cursor *cursor);
 
-/* A random key that is not due, appended to *name; false when there is none. Evenly drawn up to
- * 1024 keys; above, nearly so for names without a {tag}. */
-bool keyspace_random_key(struct keyspace *k, uint32_t db, struct prng *chance, struct buf *name);
+/* A random key that is not due, appended to *name. Evenly drawn up to 1024 keys; above, nearly so
+ * for names without a {tag}. STATUS_NOT_FOUND: there is none. STATUS_BUSY: a reader has found none
+ * within steps_max (0: any number), see key_cursor_set_steps(). */
+enum status keyspace_random_key(struct keyspace *k, uint32_t db, struct prng *chance,
+                                uint64_t steps_max, struct buf *name);
 
 /* --- system rows ------------------------------------------------------------------------------ */
 

@@ -82,6 +82,8 @@ struct draw {
     uint64_t seen, limit;
     struct buf *name;
     size_t start; /* in name, of what is chosen */
+    uint64_t steps_max;
+    bool is_paused;
 };
 
 static void draw_from(struct keyspace *k, uint32_t db, uint64_t from, struct draw *d)
@@ -91,12 +93,14 @@ static void draw_from(struct keyspace *k, uint32_t db, uint64_t from, struct dra
     uint64_t position;
     enum type type;
     keyspace_walk(k, &cursor, db, from);
+    key_cursor_set_steps(&cursor, d->steps_max);
     while (d->seen < d->limit && key_cursor_next(&cursor, &found, &position, &type)) {
         if (prng_below(d->chance, ++d->seen) != 0)
             continue;
         buf_truncate(d->name, d->start);
         buf_append_bytes(d->name, found);
     }
+    d->is_paused = cursor.rows.is_paused;
     key_cursor_close(&cursor);
 }
 
@@ -109,14 +113,20 @@ bool keyspace_walk_of_keys_may_be_cold(struct keyspace *k, uint32_t db)
                                                        bytes_of(upper, sizeof(upper)));
 }
 
-bool keyspace_random_key(struct keyspace *k, uint32_t db, struct prng *chance, struct buf *name)
+enum status keyspace_random_key(struct keyspace *k, uint32_t db, struct prng *chance,
+                                uint64_t steps_max, struct buf *name)
 {
     const uint64_t size = keyspace_size(k, db);
     struct draw d = {.chance = chance, .name = name, .start = buf_bytes(name).size};
     const uint64_t some = keyspace_is_read_only(k) ? RANDOM_AFTER_SEEK_READING : RANDOM_AFTER_SEEK;
     d.limit = size <= COUNTED_MAX ? size : some;
-    if (size > COUNTED_MAX)
+    if (size > COUNTED_MAX) {
+        d.steps_max = steps_max;
         draw_from(k, db, prng_below(chance, POSITIONS), &d);
-    draw_from(k, db, 0, &d); /* behind the last key comes the first */
-    return d.seen > 0;
+    }
+    if (!d.is_paused)
+        draw_from(k, db, 0, &d); /* behind the last key comes the first */
+    if (d.seen > 0)
+        return STATUS_OK;
+    return d.is_paused ? STATUS_BUSY : STATUS_NOT_FOUND;
 }

@@ -9,6 +9,7 @@
 
 #include "base/encode.h"
 #include "base/mailbox.h"
+#include "command/long_read.h"
 #include "keyspace/graveyard.h"
 #include "machine/follow.h"
 #include "node/shard_internal.h"
@@ -594,6 +595,35 @@ static void a_long_read_leaves_out_only_what_the_log_has_expired(void **state)
     end(&w, &r, 1);
 }
 
+static void randomkey_looks_among_many_due_keys_in_a_worker(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "y"}};
+    char text[64];
+    sw_init(&w, 64 << 20, 64);
+    sw_lead(&w);
+    const struct bytes off[] = {BYTES("active-expire"), BYTES("no")};
+    shard_write_own(w.shard, &(struct request){.kind = REQ_SETTING, .args = off, .arg_count = 2});
+    for (int i = 0; i < 3 * LONG_READ_ROWS; i++) {
+        snprintf(text, sizeof(text), "SET {tag}%d v PX 60000", i);
+        sw_write(&w, NULL, text);
+    }
+    sw_write(&w, NULL, "SET {tag}stays v");
+    forget_rows(&w);
+    w.wall_ms += 61000;
+    write_now(&w, "PERSIST {tag}stays");
+    sw_read(&w, &r[0], "RANDOMKEY");
+    sw_read(&w, &r[1], "DBSIZE");
+    turns(&w);
+    fetch_all(&w); /* its rehearsal */
+    assert_int_equal(w.shard->long_count, 1);
+    assert_true(!r[0].done && r[1].done);
+    fetch_all(&w);
+    assert_string_equal(sw_reply(&r[0]), "$10\r\n{tag}stays\r\n");
+    end(&w, r, 2);
+}
+
 /* A snapshot would close the store under the worker. */
 static void a_worker_reads_what_is_purged_and_a_snapshot_waits_for_it(void **state)
 {
@@ -644,6 +674,7 @@ int main(void)
         cmocka_unit_test(a_long_read_sees_its_moment_while_others_go_on),
         cmocka_unit_test(a_long_read_that_was_left_holds_nobody),
         cmocka_unit_test(a_long_read_leaves_out_only_what_the_log_has_expired),
+        cmocka_unit_test(randomkey_looks_among_many_due_keys_in_a_worker),
         cmocka_unit_test(a_worker_reads_what_is_purged_and_a_snapshot_waits_for_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

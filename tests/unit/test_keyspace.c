@@ -572,12 +572,12 @@ static void random_keys_of_a_small_database_are_even(void **state)
     struct buf name = {0};
     for (int i = 0; i < DRAWS; i++) {
         buf_reset(&name);
-        assert_true(keyspace_random_key(w.k, 0, &prng, &name));
+        assert_int_equal(keyspace_random_key(w.k, 0, &prng, 0, &name), STATUS_OK);
         drawn[number_of(buf_bytes(&name))]++;
     }
     for (size_t n = 0; n < KEYS; n++)
         assert_in_range(drawn[n], 115, 285);
-    assert_false(keyspace_random_key(w.k, 1, &prng, &name));
+    assert_int_equal(keyspace_random_key(w.k, 1, &prng, 0, &name), STATUS_NOT_FOUND);
     buf_clear(&name);
     world_clear(&w);
 }
@@ -602,7 +602,7 @@ static void random_keys_of_a_large_database_reach_all(void **state)
     struct buf name = {0};
     for (int i = 0; i < DRAWS; i++) {
         buf_reset(&name);
-        assert_true(keyspace_random_key(w.k, 0, &prng, &name));
+        assert_int_equal(keyspace_random_key(w.k, 0, &prng, 0, &name), STATUS_OK);
         drawn[number_of(buf_bytes(&name))]++;
     }
     for (size_t n = 0; n < KEYS; n++)
