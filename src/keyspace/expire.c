@@ -4,7 +4,8 @@
  *
  * Walks begin at the table's front (front.h), and end at the time that they are asked about: EXPIRE
  * and DEL leave gaps of any size between now and the next deadline. So each node passes what is
- * gone once, as its time comes. */
+ * gone once, as its time comes. That may be millions of rows for one moment, such as midnight: the
+ * search goes in slices, and the limit of a request ends before them. */
 
 #include "keyspace/expire.h"
 
@@ -13,7 +14,8 @@
 
 #define GROUP_MS 65536 /* deadlines that the cache sorts together */
 #define SORTED_GROUPS 3 /* later rows are in the store when their time comes */
-#define PASSED_MAX 1024 /* rows of flushed databases, by one look */
+#define PASSED_MAX 4096 /* deleted rows, and those of flushed databases, by one look; */
+#define STEPS_PER_ROW 4 /* and so many for each deadline that was set, or that may expire */
 
 struct bytes expire_index_key(struct buf *key, uint64_t deadline, struct bytes meta_row_key)
 {
@@ -59,20 +61,34 @@ static bool has_deadlines(const struct keyspace *k)
     return false;
 }
 
-/* Raises the front to the first row before end, or to end. */
+/* The next row of a database that is there. */
+static bool next_entry(struct keyspace *k, struct cache_cursor *cursor, uint32_t *selected,
+                       struct bytes *key)
+{
+    struct bytes value;
+    while (cache_cursor_next(cursor, key, &value))
+        if (keyspace_database_of(k, expiry_key_db(*key), selected) != NULL)
+            return true;
+    return false;
+}
+
+static void open_look(struct keyspace *k, struct cache_cursor *cursor, struct bytes end,
+                      uint64_t rows)
+{
+    cache_cursor_open(k->cache, cursor, front_key(k, FRONT_DEADLINES), end, FORWARD);
+    cache_cursor_set_steps(cursor, PASSED_MAX + STEPS_PER_ROW * rows);
+}
+
+/* Raises the front towards the first row before end, or to end. */
 static void find_front(struct keyspace *k, struct bytes end)
 {
     struct cache_cursor cursor;
-    struct bytes key = end, value;
+    struct bytes key;
     uint32_t selected;
-    bool is_there = true, is_deadline = false;
-    cache_cursor_open(k->cache, &cursor, front_key(k, FRONT_DEADLINES), end, FORWARD);
-    for (int passed = 0; is_there && !is_deadline && passed < PASSED_MAX; passed++) {
-        is_there = cache_cursor_next(&cursor, &key, &value);
-        is_deadline = is_there && keyspace_database_of(k, expiry_key_db(key), &selected) != NULL;
-    }
-    front_raise(k, FRONT_DEADLINES, is_there ? key : end);
-    k->front_is_deadline = is_deadline;
+    open_look(k, &cursor, end, k->deadlines_set - k->deadlines_searched);
+    k->front_is_deadline = next_entry(k, &cursor, &selected, &key);
+    k->search_goes_on = cursor.is_paused;
+    front_raise(k, FRONT_DEADLINES, k->front_is_deadline || cursor.is_paused ? cursor.place : end);
     cache_cursor_close(&cursor);
 }
 
@@ -91,25 +107,21 @@ uint64_t expire_next_deadline(struct keyspace *k, uint64_t until_ms)
     sort_ahead(k);
     struct until until;
     const struct bytes end = end_of(&until, has_deadlines(k) ? until_ms : UINT64_MAX);
+    k->search_goes_on = false;
     if (!has_deadlines(k))
         front_raise(k, FRONT_DEADLINES, end);
     else if (!k->front_is_deadline && bytes_compare(front_key(k, FRONT_DEADLINES), end) < 0)
         find_front(k, end);
+    k->deadlines_searched = k->deadlines_set;
     if (!k->front_is_deadline)
         return 0;
     const uint64_t deadline = get_be64(bytes_data(front_key(k, FRONT_DEADLINES)) + 1);
     return deadline <= until_ms ? deadline : 0;
 }
 
-/* The next row of a database that is there. */
-static bool next_entry(struct keyspace *k, struct cache_cursor *cursor, uint32_t *selected,
-                       struct bytes *key)
+bool expire_search_goes_on(const struct keyspace *k)
 {
-    struct bytes value;
-    while (cache_cursor_next(cursor, key, &value))
-        if (keyspace_database_of(k, expiry_key_db(*key), selected) != NULL)
-            return true;
-    return false;
+    return k->search_goes_on;
 }
 
 uint32_t expire_due(struct keyspace *k, uint32_t limit)
@@ -154,11 +166,12 @@ uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
     const struct bytes end = end_of(&until, look.now_ms);
     if (!has_deadlines(k) || bytes_compare(front_key(k, FRONT_DEADLINES), end) >= 0)
         return look.limit;
-    cache_cursor_open(k->cache, &cursor, front_key(k, FRONT_DEADLINES), end, FORWARD);
-    cache_cursor_set_steps(&cursor, (uint64_t)look.limit + PASSED_MAX);
+    open_look(k, &cursor, end, look.limit);
     while (seen < look.limit && told < look.missing_max &&
            next_entry(k, &cursor, &selected, &key)) {
         seen++;
+        if (missing == NULL)
+            continue;
         buf_reset(&k->key);
         buf_append_u8(&k->key, 'K');
         buf_append_bytes(&k->key, bytes_from(key, EXPIRY_KEY_DB));
@@ -167,8 +180,9 @@ uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
             told++;
         }
     }
+    const bool is_cut = cursor.is_paused || told >= look.missing_max;
     cache_cursor_close(&cursor);
-    return told < look.missing_max ? look.limit : seen;
+    return is_cut ? seen : look.limit;
 }
 
 bool expire_key(struct keyspace *k, uint32_t internal_db, struct bytes name)

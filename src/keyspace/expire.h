@@ -11,6 +11,8 @@ struct object;
 /* The earliest deadline of any key or field up to until_ms, 0 when there is none, or none was found
  * yet. To be asked now and then on every node: expire_due() begins where this came to. */
 uint64_t expire_next_deadline(struct keyspace *k, uint64_t until_ms);
+/* The last call has passed a slice of what is gone, and is to be repeated soon. */
+bool expire_search_goes_on(const struct keyspace *k);
 
 /* Deletes up to limit keys and fields that are due now, earliest first, told by
  * keyspace_take_expired(); returns how many. */
@@ -20,7 +22,8 @@ uint32_t expire_due(struct keyspace *k, uint32_t limit);
 uint64_t expire_deadlines_set(const struct keyspace *k);
 
 /* Tells the rows that expire_due(limit) would read from the store at now_ms, up to missing_max of
- * them. Returns a limit with which it reads no others: limit itself, unless there are more. */
+ * them; missing may be NULL. Returns a limit with which it reads no others, and passes few rows
+ * that are gone: limit itself, unless there are more. */
 struct expire_look {
     uint64_t now_ms;
     uint32_t limit, missing_max;

@@ -83,6 +83,8 @@ struct keyspace {
     struct buf fronts[FRONTS];
     bool front_is_deadline; /* at FRONT_DEADLINES is a row of a database that is there */
     uint64_t deadlines_set; /* expire_deadlines_set() */
+    uint64_t deadlines_searched; /* the same at the last expire_next_deadline() */
+    bool search_goes_on;
 
     struct key_sizes sizes;
 

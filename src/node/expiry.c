@@ -45,14 +45,15 @@ void expiry_turn(struct shard *s)
 {
     if (s->expiry_proposed || s->now_us < s->expiry_at_us)
         return;
-    if (!is_on(s)) { /* a follower looks as well, so that expire_due() finds nothing to pass over */
-        expire_next_deadline(s->keyspace, keyspace_applied(s->keyspace).clock_ms);
-        s->expiry_deadline_ms = 0;
-        s->expiry_at_us = s->now_us + LOOK_EVERY_MS * 1000;
-        return;
-    }
+    /* A follower looks as well, so that expire_due() finds nothing to pass over. */
     const uint64_t now_ms = wall_ms(s);
     const uint64_t deadline_ms = expire_next_deadline(s->keyspace, now_ms + LOOK_EVERY_MS);
+    const bool searches = expire_search_goes_on(s->keyspace);
+    if (searches || !is_on(s)) {
+        s->expiry_deadline_ms = 0;
+        s->expiry_at_us = s->now_us + (searches ? 0 : LOOK_EVERY_MS * 1000);
+        return;
+    }
     /* Still there after its expiry was applied: the log's clock is behind ours, let it come. */
     const bool again = deadline_ms == s->expiry_deadline_ms &&
                        deadline_ms > keyspace_applied(s->keyspace).clock_ms;
@@ -75,7 +76,7 @@ void expiry_ended(struct shard *s)
 
 uint64_t expiry_due_us(const struct shard *s)
 {
-    if (s->expiry_proposed || s->role != RAFT_LEADER)
+    if (s->expiry_proposed || (s->role != RAFT_LEADER && !expire_search_goes_on(s->keyspace)))
         return NEVER;
     return MAX(s->expiry_at_us, s->now_us + LOOK_LEAST_US);
 }

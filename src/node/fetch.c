@@ -355,7 +355,7 @@ void fetch_ahead(struct shard *s, struct bytes key, struct awaited awaited)
 uint32_t fetch_for_expiry(struct shard *s, struct expire_look look)
 {
     const struct missing_rows missing = {fetch_row, &(struct search){.shard = s}};
-    return fetch_may_begin(s) ? expire_tell_missing(s->keyspace, look, &missing) : look.limit;
+    return expire_tell_missing(s->keyspace, look, fetch_may_begin(s) ? &missing : NULL);
 }
 
 void fetch_for_entry(struct shard *s, struct committed *entry)

@@ -90,6 +90,76 @@ static void without_writers_few_keys_of_files_expire_at_once(void **state)
     sw_clear(&w);
 }
 
+static uint64_t passed(struct sw_world *w)
+{
+    struct cache_stats stats;
+    cache_stats(keyspace_cache(shard_keyspace(w->shard)), &stats);
+    return stats.passed;
+}
+
+enum { MOVED = 30000 };
+
+/* In a minute nothing is left to do for so many keys; the key "last" is due just after them. */
+static void begin_with_moved_deadlines(struct sw_world *w)
+{
+    begin(w);
+    for (int first = 0; first < MOVED; first += 1000) {
+        write_each(w, "SET key:", first, 1000, " v PX 60000");
+        sw_settle(w);
+    }
+    forget_rows(w);
+    w->holds_fetches = false;
+    for (int first = 0; first < MOVED; first += 1000) {
+        write_each(w, "PERSIST key:", first, 1000, "");
+        sw_settle(w);
+    }
+    sw_write(w, NULL, "SET last v PX 60000");
+    sw_settle(w);
+}
+
+/* 100 turns, each when the node asks for it; how many rows they pass in all. */
+static uint64_t pass_in_slices(struct sw_world *w)
+{
+    const uint64_t first = passed(w);
+    w->wall_ms += 120000;
+    w->now_us += 120000000;
+    for (int turn = 0; turn < 100; turn++) {
+        const uint64_t before = passed(w);
+        w->now_us += 1000;
+        if (turn == 0 || w->next_due_us <= w->now_us || w->mailed < w->log_count)
+            sw_round(w);
+        assert_in_range(passed(w) - before, 0, MOVED / 2);
+    }
+    return passed(w) - first;
+}
+
+static void a_leader_passes_deadlines_that_have_gone_in_slices(void **state)
+{
+    (void)state;
+    for (int has_first = 0; has_first < 2; has_first++) {
+        struct sw_world w;
+        begin_with_moved_deadlines(&w);
+        if (has_first)
+            sw_write(&w, NULL, "SET first v PX 10000");
+        sw_settle(&w);
+        assert_in_range(pass_in_slices(&w), MOVED, 2 * MOVED);
+        assert_int_equal(key_count(&w), MOVED);
+        sw_clear(&w);
+    }
+}
+
+static void a_follower_passes_them_before_an_entry_comes(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin_with_moved_deadlines(&w);
+    sw_depose(&w, w.log_count);
+    sw_elect(&w, w.options.self + 1);
+    sw_settle(&w);
+    assert_in_range(pass_in_slices(&w), MOVED, 2 * MOVED);
+    sw_clear(&w);
+}
+
 static void rows_are_purged_as_fast_as_they_are_buried(void **state)
 {
     (void)state;
@@ -131,6 +201,8 @@ int main(void)
         cmocka_unit_test(keys_expire_as_fast_as_they_are_written),
         cmocka_unit_test(fields_expire_as_fast_as_they_are_written),
         cmocka_unit_test(without_writers_few_keys_of_files_expire_at_once),
+        cmocka_unit_test(a_leader_passes_deadlines_that_have_gone_in_slices),
+        cmocka_unit_test(a_follower_passes_them_before_an_entry_comes),
         cmocka_unit_test(rows_are_purged_as_fast_as_they_are_buried),
         cmocka_unit_test(surveys_take_as_many_graves_as_come),
     };
