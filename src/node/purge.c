@@ -94,6 +94,12 @@ void purge_turn(struct shard *s)
     survey_if_needed(s);
 }
 
+void purge_before_apply(struct shard *s)
+{
+    if (owed_since(s, s->purge.written) >= ROWS_MAX)
+        purge_turn(s);
+}
+
 uint64_t purge_due_us(const struct shard *s)
 {
     return s->purging ? MAX(s->purge.next_us, s->now_us + PAUSE_US) : NEVER;

@@ -481,6 +481,9 @@ static void refuse_late(struct shard *s, struct batch *b)
             return;
         if (s->service == SERVICE_LOADING)
             shard_refuse(s, record, SHARD_LOADING_TEXT);
+        else if (b->index > s->applied_index && s->committed_count > 0)
+            shard_time_out(s, record, "CLUSTERDOWN this node is behind and did not catch up",
+                           "not executed");
         else
             shard_time_out(s, record, "CLUSTERDOWN no majority of the cluster confirmed the read",
                            "not executed");

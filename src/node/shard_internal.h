@@ -419,6 +419,8 @@ void flush_abandon(struct shard *s);
 /* --- purge.c ---------------------------------------------------------------------------------- */
 
 void purge_turn(struct shard *s);
+/* What was left over while the cache was full: a backlog would fill it again first, each time. */
+void purge_before_apply(struct shard *s);
 uint64_t purge_due_us(const struct shard *s);
 
 /* --- shrink.c --------------------------------------------------------------------------------- */

@@ -250,6 +250,12 @@ static void look_at_flushes(struct server *s, const struct shard_status *before)
         s->changes.cut = s->changes.all;
 }
 
+static void resume_for_room(struct server *s)
+{
+    s->is_full = false;
+    conns_resume(s);
+}
+
 static void look_at_shard(struct server *s)
 {
     struct shard_status *status = &s->status;
@@ -275,10 +281,8 @@ static void look_at_shard(struct server *s)
         tell_differences(s);
         conns_resume(s);
     }
-    if (s->is_full && status->room != ROOM_LATER) {
-        s->is_full = false;
-        conns_resume(s);
-    }
+    if (s->is_full && status->room != ROOM_LATER)
+        resume_for_room(s);
 }
 
 static void note_shard_latencies(struct server *s)
@@ -333,6 +337,8 @@ uint64_t server_turn(struct server *s)
         s->shard = node_shard(s->node);
     if (s->guest.turn != NULL)
         s->guest.turn(s, s->guest.context);
+    if (s->is_full && s->shard != NULL && shard_has_room(s->shard))
+        resume_for_room(s); /* a flush has made it, and apply may take it again in this turn */
     intake_turn(s);
     bool busy = conns_turn(s);
     listener_turn(s->listener);
