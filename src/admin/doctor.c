@@ -12,6 +12,7 @@
 
 #define U(value) ((unsigned long long)(value))
 #define LAG_ENTRIES 10000       /* behind the leader */
+#define LATE_MS 5000            /* in apply, without a break */
 #define WALL_OFF_MS 2000        /* a leader hands over at 10 s */
 #define WRITE_SLOW_MS 500       /* the oldest log write under way */
 #define CHANGE_SLOW_MS 30000    /* a change of members under way */
@@ -166,6 +167,11 @@ static void check_lag(struct doctor *d)
                 "Node %llu is %llu entries behind.", U(p->node),
                 U(raft->last_index - p->match_index));
     }
+    for (uint32_t i = 0; i < d->status->member_count; i++)
+        if (d->status->members[i].late_ms > LATE_MS)
+            say(d, "give it as much processor, disk and cache-size as the others have",
+                "Node %llu has been late in applying the log for %llu s: its clients wait.",
+                U(d->status->members[i].node), U(d->status->members[i].late_ms / 1000));
     if (raft->state_lost)
         say(d, "wait for the leader's snapshot; if it does not come, look at RAFT DOCTOR there",
             "The state of this node is gone. Its log is sound, so that it votes and acknowledges, "

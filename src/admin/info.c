@@ -598,6 +598,7 @@ static void raft_fields(struct server *s, struct buf *to)
     number(to, "raft_feature_level", status->level);
     number(to, "raft_feature_level_max", status->level_max);
     number(to, "raft_elections", status->elections);
+    number(to, "raft_paced_ms", status->paced_ms);
     number(to, "raft_log_compactions", status->compactions);
     number(to, "raft_snapshots_sent", status->snapshots_sent);
     number(to, "raft_snapshots_installed", status->snapshots_installed);

@@ -259,6 +259,9 @@ static void metrics_role(struct server *s, struct buf *to)
     gauge(to, "avow_raft_feature_level", s->consensus.level, "Feature level in force.");
     gauge(to, "avow_raft_feature_level_max", s->consensus.level_max, "The highest of this build.");
     counter(to, "avow_raft_elections_total", s->consensus.elections, "Elections begun here.");
+    family(to, "avow_raft_paced_seconds_total", "counter",
+           "Time in which writes of this node were slowed for a majority that applies late.");
+    buf_printf(to, "avow_raft_paced_seconds_total %.3f\n", (double)s->consensus.paced_ms / 1e3);
 }
 
 static void metrics_log(struct server *s, struct buf *to)

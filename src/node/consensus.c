@@ -138,6 +138,7 @@ static void take_ticks(struct consensus *c)
         step_quietly(c, &(struct raft_input){.type = RAFT_TICK});
         health_tick(c);
         space_tick(c);
+        pace_tick(c);
         compact_tick(c);
         archive_tick(c);
         caretaker_tick(c);

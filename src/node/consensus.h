@@ -129,6 +129,7 @@ struct member {
     bool is_outlived;      /* it runs on an older copy of its directory: lives.h */
     uint8_t space;         /* enum space_level, as it said last */
     int64_t wall_ahead_ms; /* of the median of the voters' clocks; 0 also when it is not known */
+    uint64_t late_ms;      /* for so long it has been late in apply (pace.h); a leader knows it */
     struct peer_build build; /* level 0 = not known; of this node itself: without a version */
     struct peer_address address;
 };
@@ -144,6 +145,7 @@ struct consensus_status {
     uint64_t persists, messages_sent, messages_received, elections;
     uint64_t cached_entries, cached_bytes; /* recent entries in memory */
     uint64_t batches_taken, batches_refused, frames_bad;
+    uint64_t paced_ms; /* in which our batches were limited for a late majority */
     uint64_t disk_free;
     uint8_t space; /* enum space_level */
     uint64_t snapshots_sent, snapshots_installed, compactions;

@@ -13,6 +13,7 @@
  *   relay_peers.c  bytes between the data halves of nodes: pub/sub
  *   sight.c        what somebody who looks is told of messages and state
  *   health.c       when a leader hands over by itself: slow disk, wrong clock
+ *   pace.c         how many batches of ours may go while a majority is late in apply
  *   space.c        what a disk that is nearly full stops */
 
 #ifndef NODE_CONSENSUS_INTERNAL_H
@@ -23,6 +24,7 @@
 #include "node/digest.h"
 #include "node/entry_cache.h"
 #include "node/leader_clock.h"
+#include "node/pace.h"
 #include "node/sight.h"
 #include "node/space.h"
 
@@ -86,6 +88,7 @@ struct consensus {
     uint32_t origin_count;
     raft_term origins_term;
     struct leader_clock clock;
+    struct pace pace;
 
     struct round rounds[ROUNDS_MAX];
     size_t rounds_used; /* all behind are free */

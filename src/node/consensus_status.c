@@ -44,6 +44,7 @@ static void fill_members(struct consensus *c, struct consensus_status *status)
         if (p != NULL) {
             m->build = p->build;
             m->space = p->space;
+            m->late_ms = p->late_since_us == 0 ? 0 : (c->now_us - p->late_since_us) / 1000;
             m->wall_ahead_ms = clock_is_known(c, p) ? p->wall_from_boot_ms - median_ms : 0;
         }
         status->last_contact_ms[status->member_count++] = last_contact_ms(c, node);
@@ -93,6 +94,7 @@ void consensus_fill_status(struct consensus *c, struct consensus_status *status)
         .batches_taken = c->batches_taken,
         .batches_refused = c->batches_refused,
         .frames_bad = c->frames_bad,
+        .paced_ms = c->pace.ticks * c->o.tick_ms,
         .disk_free = c->space.free_bytes,
         .space = (uint8_t)c->space.own,
         .snapshots_sent = c->send.count,

@@ -55,7 +55,7 @@ enum shard_mail_kind {
     MAIL_FLUSH,     /* .index: flush as soon as it is applied, for MAIL_DURABLE */
     MAIL_READ_INDEX,/* .read_id .ok .index .clock_ms: the leader's clock when it was asked */
     MAIL_STATUS,    /* .role .term .leader .commit_index .voters .space .space_own
-                       .service */
+                       .service .batch_max */
     MAIL_SILENT,    /* .node: we lead, and it seems to be dead */
     MAIL_RELAYED,   /* of a MAIL_RELAY of another node: .node .boot .stream .sequence .index (stamp)
                        .block */
@@ -80,6 +80,7 @@ struct shard_mail {
     struct admin *admin;
     uint64_t index, term, leader, commit_index, read_id, clock_ms;
     uint64_t node, boot, stream, sequence;
+    uint64_t batch_max; /* pace.h */
 };
 
 /* --- administration: RAFT and CLUSTER commands ------------------------------------------------ */

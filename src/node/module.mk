@@ -6,7 +6,7 @@ libnode_a_SOURCES += %D%/consensus.h %D%/consensus_internal.h %D%/consensus_part
 	%D%/log_describe.h %D%/log_describe.c %D%/raft_trace.h %D%/raft_trace.c \
 	%D%/snapshot.h %D%/snapshot_files.c %D%/snapshot_send.c %D%/snapshot_receive.c %D%/compact.c \
 	%D%/backup.h %D%/backup.c %D%/archive.h %D%/archive.c %D%/rdb_save.h %D%/rdb_save.c
-libnode_a_SOURCES += %D%/leader_clock.h %D%/leader_clock.c
+libnode_a_SOURCES += %D%/leader_clock.h %D%/leader_clock.c %D%/pace.h %D%/pace.c
 libnode_a_SOURCES += %D%/phases.h %D%/shard.h %D%/shard_internal.h %D%/shard.c %D%/batch.h %D%/batch.c \
 	%D%/propose.c %D%/apply_loop.c %D%/relay.h %D%/relay.c %D%/reads.c %D%/cold.c %D%/long_reads.c %D%/fetch.c %D%/rehearse.c %D%/read_ahead.c %D%/prepare.c %D%/expiry.c %D%/eviction.c %D%/flush.c %D%/purge.c %D%/shrink.c %D%/install.c %D%/blocked.c
 
@@ -111,7 +111,7 @@ tests_unit_test_relay_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_relay_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 CONSENSUS_TEST_LIBS = $(NODE_LIBS) $(CMOCKA_LIBS)
-NODE_CONSENSUS_TESTS = tests/unit/test_membership tests/unit/test_levels tests/unit/test_leader_clock tests/unit/test_leader_books tests/unit/test_log_cut tests/unit/test_newcomer tests/unit/test_copies tests/unit/test_orders \
+NODE_CONSENSUS_TESTS = tests/unit/test_membership tests/unit/test_levels tests/unit/test_leader_clock tests/unit/test_pace tests/unit/test_leader_books tests/unit/test_log_cut tests/unit/test_newcomer tests/unit/test_copies tests/unit/test_orders \
 	tests/unit/test_wire tests/unit/test_raft_trace tests/unit/test_node_parts tests/fuzz/fuzz_wire
 check_PROGRAMS += $(NODE_CONSENSUS_TESTS)
 
@@ -144,6 +144,10 @@ tests_unit_test_leader_clock_SOURCES = tests/unit/test_leader_clock.c tests/unit
 	src/machine/entry.c
 tests_unit_test_leader_clock_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_leader_clock_LDADD = $(CONSENSUS_TEST_LIBS)
+
+tests_unit_test_pace_SOURCES = tests/unit/test_pace.c tests/unit/test.h src/machine/entry.c
+tests_unit_test_pace_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_pace_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_leader_books_SOURCES = tests/unit/test_leader_books.c tests/unit/test.h \
 	src/machine/entry.c

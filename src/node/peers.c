@@ -245,8 +245,10 @@ struct append {
 
 static void send_parts(struct consensus *c, const struct raft_message *m, struct append *a)
 {
+    struct raft_message told = *m;
+    pace_tell(c, &told);
     const struct wire_raft_out out = {
-        .message = m,
+        .message = &told,
         .wall_ms = clock_own_ms(c),
         .space = (uint8_t)c->space.told,
         .entries = a->entries,
@@ -436,6 +438,7 @@ static void receive_raft(struct consensus *c, raft_node from, struct wire_raft *
     struct raft_message *m = &raft->message;
     m->from = from;
     m->to = c->identity.node_id;
+    pace_heard(c, m);
     if (is_watched(&c->o.sight))
         sight_raft(c, false, m, bytes);
     if (m->type == RAFT_MSG_APPEND && snapshot_is_installing(c))

@@ -28,6 +28,7 @@
 #define ROUND_US_MAX 2000 /* with a window of one batch, a round takes less as a rule */
 #define NAP_FEW 6                 /* clients that are missing: each may be the last one */
 #define NAP_US_MAX 150
+#define PACED_SHARE 5             /* of quorum-wait-ms */
 #define BYTES_IN_FLIGHT_MAX ((uint64_t)64 << 20)
 #define PROBE_BYTES_MAX ((uint64_t)1 << 20)
 #define REQUESTS_IN_FLIGHT_MAX ((uint64_t)1 << 20)
@@ -168,6 +169,15 @@ static bool is_full(const struct batch *b)
     return b->closed || b->size >= CLOSE_BYTES || b->count >= CLOSE_REQUESTS;
 }
 
+/* Until when the next batch waits for a majority that is late (pace.h). If that stands still, one
+ * goes now and then, so that no client's time runs out. */
+static uint64_t paced_until_us(const struct shard *s)
+{
+    if (s->batch_max == 0 || s->next_number <= s->batch_max)
+        return 0;
+    return s->sealed_count > 0 ? NEVER : s->settled_us + s->o.quorum_wait_ms * 1000 / PACED_SHARE;
+}
+
 static bool may_seal(const struct shard *s)
 {
     const struct batch *b = first_unsealed(s);
@@ -177,6 +187,8 @@ static bool may_seal(const struct shard *s)
     const struct batch *oldest = first_sealed(s);
     if (oldest != NULL && oldest->term < s->term)
         return false; /* it may yet commit, or has to be sealed anew first */
+    if (s->now_us < paced_until_us(s))
+        return false;
     if (is_full(b))
         return true;
     if (lingers(&s->linger, b, s->now_us))
@@ -533,6 +545,8 @@ uint64_t propose_due_us(const struct shard *s)
         due_us = deadline(s, batch_record(b, 0));
         if (s->leader != 0 && s->now_us < s->linger.until_us)
             due_us = MIN(due_us, s->linger.until_us);
+        if (s->now_us < paced_until_us(s))
+            due_us = MIN(due_us, paced_until_us(s));
         if (may_seal(s))
             due_us = MIN(due_us, s->now_us + 1000); /* consensus' mailbox was full */
     }

@@ -128,7 +128,7 @@ FIGURES = {
     "raft_log_last_index": "avow_raft_log_last_index", "raft_log_persisted_index": "avow_raft_log_persisted_index",
     "raft_log_bytes": "avow_raft_log_bytes", "raft_log_disk_bytes": "avow_raft_log_disk_bytes", "raft_voters": "avow_raft_voters", "raft_learners": "avow_raft_learners",
     "raft_elections": "avow_raft_elections_total", "raft_log_compactions": "avow_raft_log_compactions_total",
-    "raft_snapshots_sent": "avow_raft_snapshots_sent_total",
+    "raft_paced_ms": "avow_raft_paced_seconds_total", "raft_snapshots_sent": "avow_raft_snapshots_sent_total",
     "raft_snapshots_installed": "avow_raft_snapshots_installed_total", "raft_backups": "avow_backups_total",
     "raft_backup_last_index": "avow_backup_last_index", "raft_backup_ms": "avow_backup_age_seconds",
     "raft_archive": "avow_archive_enabled", "raft_archive_index": "avow_archive_index",

@@ -452,6 +452,7 @@ void sw_mail(struct sw_world *w, uint32_t max)
     if (w->status_due) {
         const struct shard_mail mail = {
             .kind = MAIL_STATUS,
+            .batch_max = w->batch_max,
             .term = w->term,
             .leader = w->leader,
             .role = w->leader == SW_SELF ? RAFT_LEADER : RAFT_FOLLOWER,

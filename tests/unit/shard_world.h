@@ -57,6 +57,7 @@ struct sw_world {
     /* the fake */
     uint64_t term, leader;
     bool status_due;
+    uint64_t batch_max;
     struct sw_entry *log; /* log[i] is entry i + 1 */
     uint64_t log_count, log_capacity, commit, mailed;
     struct consensus_mail batches[SW_BATCHES_MAX]; /* of this term, not yet taken */

@@ -1,4 +1,4 @@
-/* test_keeping_up.c -- expiry and the purge beside writers that leave them no pause. */
+/* test_keeping_up.c -- expiry, the purge and slower nodes beside writers that leave no pause. */
 
 #include "test.h"
 
@@ -7,6 +7,7 @@
 #include "cold_world.h"
 
 #include "keyspace/graveyard.h"
+#include "node/shard_internal.h"
 
 #define ROUNDS 20
 #define CACHE_BYTES ((size_t)64 << 20)
@@ -176,6 +177,58 @@ static void rows_are_purged_as_fast_as_they_are_buried(void **state)
     sw_clear(&w);
 }
 
+/* Each entry fills the cache. */
+static void a_node_with_a_backlog_purges_too(void **state)
+{
+    (void)state;
+    enum { WRITES = 60 };
+    struct sw_world w;
+    begin(&w);
+    write_each(&w, "HSET h f", 0, 600, " v");
+    for (int i = 0; i < WRITES; i++) {
+        sw_write(&w, NULL, "COPY h copy REPLACE");
+        sw_settle(&w);
+    }
+    w.options.cache_bytes = 32 << 10;
+    sw_crash(&w, KV_MEM_POWER_LOSS);
+    for (int round = 0; round < 10 * WRITES; round++) {
+        pass_round(&w);
+        assert_in_range(graveyard_count(shard_keyspace(w.shard)), 0, WRITES / 6);
+    }
+    assert_int_equal(graveyard_purged(shard_keyspace(w.shard)), WRITES - 1);
+    sw_clear(&w);
+}
+
+static void limit_batches(struct sw_world *w, uint64_t more)
+{
+    w->batch_max = w->shard->next_number - 1 + more;
+    w->status_due = true;
+    turns(w);
+}
+
+static void writes_wait_for_a_late_majority_but_not_until_their_time_is_over(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    write_now(&w, "SET key:0 v");
+    limit_batches(&w, 0);
+    for (int i = 1; i <= 3; i++) {
+        write_each(&w, "SET key:", i, 1, " v");
+        turns(&w);
+    }
+    assert_int_equal(key_count(&w), 1);
+    limit_batches(&w, 1);
+    assert_int_equal(key_count(&w), 4);
+    write_each(&w, "SET key:", 4, 1, " v");
+    for (int tenths = 1; tenths <= 12; tenths++) {
+        pass_round(&w);
+        assert_true(tenths > 9 || key_count(&w) == 4);
+    }
+    assert_int_equal(key_count(&w), 5);
+    sw_clear(&w);
+}
+
 static void surveys_take_as_many_graves_as_come(void **state)
 {
     (void)state;
@@ -204,6 +257,8 @@ int main(void)
         cmocka_unit_test(a_leader_passes_deadlines_that_have_gone_in_slices),
         cmocka_unit_test(a_follower_passes_them_before_an_entry_comes),
         cmocka_unit_test(rows_are_purged_as_fast_as_they_are_buried),
+        cmocka_unit_test(a_node_with_a_backlog_purges_too),
+        cmocka_unit_test(writes_wait_for_a_late_majority_but_not_until_their_time_is_over),
         cmocka_unit_test(surveys_take_as_many_graves_as_come),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
