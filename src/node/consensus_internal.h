@@ -12,7 +12,7 @@
  *   change.h       members, leadership: admin.c (asked for), membership.c (steps), caretaker.c
  *   relay_peers.c  bytes between the data halves of nodes: pub/sub
  *   sight.c        what somebody who looks is told of messages and state
- *   health.c       when a leader hands over by itself: slow disk, wrong clock
+ *   health.c       when a leader hands over by itself: slow disk, backlog, wrong clock
  *   pace.c         how many batches of ours may go while a majority is late in apply
  *   space.c        what a disk that is nearly full stops */
 
@@ -128,6 +128,7 @@ struct consensus {
 
     bool ineligible, disk_decides; /* the core was told not to campaign; it waits for our disk */
     uint64_t disk_transfer_us, disk_warned_us, clock_transfer_us;
+    raft_term backlog_term; /* in which we led without a backlog, or tried to hand over for one */
 };
 
 static inline bool is_leader(const struct consensus *c) { return c->role == RAFT_LEADER; }

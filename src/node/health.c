@@ -4,6 +4,8 @@
  *           oldest outstanding write, and of those that may be synced with it, may take: to a peer
  *           whose disk holds more than ours does; if that fails it steps down; if no peer is
  *           better it stays. A node in that state does not campaign.
+ *   apply   it was elected with a backlog, for which its clients, expiry and eviction would wait:
+ *           to a voter that has applied an entry of its term
  *   peers   those it does not hear are told to the shard: what is pushed is not for their clients
  *   clock   its wall is more than WALL_OFF_MS off the median of the voters': to the voter whose
  *           wall is nearest to it */
@@ -18,6 +20,7 @@
 
 #define WALL_OFF_MS 10000
 #define WRITE_US_PER_MIB (1000000 / 8) /* a disk that works, and is busy for others, too */
+#define BACKLOG_ELECTIONS 2 /* election timeouts in which a new leader is to apply its NOOP */
 #define AGAIN_US (10 * UINT64_C(1000000))
 
 /* --- disk ------------------------------------------------------------------------------------- */
@@ -112,6 +115,32 @@ static void look_at_disk(struct consensus *c)
     }
 }
 
+/* --- apply ------------------------------------------------------------------------------------ */
+
+static bool is_of_our_term(const struct consensus *c, raft_index index)
+{
+    struct raft_entry e;
+    return raft_entry_at(c->raft, index, &e) && e.term == c->term;
+}
+
+static void look_at_backlog(struct consensus *c)
+{
+    if (!is_leader(c) || c->backlog_term == c->term ||
+        c->now_us - c->leader_since_us < BACKLOG_ELECTIONS * election_us(c))
+        return;
+    if (is_of_our_term(c, c->applied_index))
+        c->backlog_term = c->term;
+    for (uint32_t i = 0; c->backlog_term != c->term && i < c->config.incoming.count; i++) {
+        const struct peer *p = peer_find(c, c->config.incoming.node[i]);
+        if (!is_of_our_term(c, pace_told_by(c, p)))
+            continue;
+        log_warn("consensus", "this node has much of the log still to apply: handing over",
+                 "entries=%" PRIu64 " to=%" PRIu64, c->commit_index - c->applied_index, p->node);
+        c->backlog_term = c->term;
+        step_quietly(c, &(struct raft_input){.type = RAFT_TRANSFER, .node = p->node});
+    }
+}
+
 /* --- clock ------------------------------------------------------------------------------------ */
 
 /* The voter whose clock is nearest to the median; 0 = none is known. With three clocks that all
@@ -181,6 +210,7 @@ static void look_at_peers(struct consensus *c)
 void health_tick(struct consensus *c)
 {
     look_at_disk(c);
+    look_at_backlog(c);
     look_at_clock(c);
     look_at_peers(c);
 }

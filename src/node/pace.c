@@ -25,8 +25,7 @@ void pace_heard(struct consensus *c, struct raft_message *m)
     m->index = 0;
 }
 
-/* What a peer has told lately; else 0. */
-static raft_index told_by(const struct consensus *c, const struct peer *p)
+raft_index pace_told_by(const struct consensus *c, const struct peer *p)
 {
     return p != NULL && c->now_us - p->applied_us < election_us(c) ? p->applied : 0;
 }
@@ -35,7 +34,7 @@ static raft_index voter_applied(struct consensus *c, raft_node node)
 {
     if (node == c->identity.node_id)
         return c->applied_index;
-    const raft_index told = told_by(c, peer_find(c, node));
+    const raft_index told = pace_told_by(c, peer_find(c, node));
     return told == 0 ? UINT64_MAX : told;
 }
 
@@ -47,7 +46,7 @@ static uint32_t quorum(const struct consensus *c)
 static raft_index majority_applied(struct consensus *c)
 {
     if (!is_leader(c))
-        return c->leader == 0 ? 0 : told_by(c, peer_find(c, c->leader));
+        return c->leader == 0 ? 0 : pace_told_by(c, peer_find(c, c->leader));
     const struct raft_set *voters = &c->config.incoming;
     raft_index applied[RAFT_NODES_MAX], best = 0;
     for (uint32_t i = 0; i < voters->count; i++)
@@ -83,7 +82,7 @@ static void note_late_peers(struct consensus *c)
 {
     for (size_t i = 0; i < PEERS_MAX; i++) {
         struct peer *p = &c->peers[i];
-        if (!is_leader(c) || !is_late(c, told_by(c, p)))
+        if (!is_leader(c) || !is_late(c, pace_told_by(c, p)))
             p->late_since_us = 0;
         else if (p->late_since_us == 0)
             p->late_since_us = c->now_us;

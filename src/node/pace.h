@@ -21,6 +21,7 @@
 #define PACE_MARKS 8
 
 struct consensus;
+struct peer;
 
 struct pace {
     raft_index marks[PACE_MARKS]; /* our applied index at times, the oldest first */
@@ -37,5 +38,7 @@ void pace_tick(struct consensus *c);
  * sender's out. 0 tells nothing. */
 void pace_tell(const struct consensus *c, struct raft_message *m);
 void pace_heard(struct consensus *c, struct raft_message *m);
+/* What p has told within an election timeout; else, and of NULL, 0. */
+raft_index pace_told_by(const struct consensus *c, const struct peer *p);
 
 #endif

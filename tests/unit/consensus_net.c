@@ -68,7 +68,7 @@ struct node {
     bool is_outdated, is_to_heal;
     uint64_t turn_at;
     uint64_t write_at, slow_us; /* when the last log write ends; what each takes at least */
-    bool stalled;
+    bool stalled, lags;
     uint64_t written_id;
     struct peer_address peers[NODE_IDS]; /* as consensus told the transport; host "" = none */
 
@@ -427,7 +427,8 @@ static void shard_turn(struct node *node)
     seal(node);
     read_more(node);
     node->may_load = false;
-    if (node->state.index != node->told_index || node->settled != node->told_settled) {
+    if (!node->lags &&
+        (node->state.index != node->told_index || node->settled != node->told_settled)) {
         const struct consensus_mail mail = {
             .kind = MAIL_APPLIED, .index = node->state.index, .batch = node->settled};
         assert_true(mailbox_send(node->inbox, &mail));
@@ -709,6 +710,7 @@ void net_set_cache(struct net *n, size_t bytes) { n->cache_bytes = bytes; }
 bool net_is_up(const struct net *n, int slot) { return n->nodes[slot].up; }
 void net_cut(struct net *n, int from, int to, bool cut) { n->cut[from][to] = cut; }
 void net_stall(struct net *n, int slot, bool stalled) { n->nodes[slot].stalled = stalled; }
+void net_lag(struct net *n, int slot, bool lags) { n->nodes[slot].lags = lags; }
 void net_slow(struct net *n, int slot, uint64_t us) { n->nodes[slot].slow_us = us; }
 void net_skew(struct net *n, int slot, int64_t ms) { n->nodes[slot].skew_ms = ms; }
 struct kv_mem_disk *net_disk(struct net *n, int slot) { return n->nodes[slot].disk; }

@@ -445,6 +445,32 @@ static void a_leader_with_a_dying_disk_hands_over(void **state)
     net_free(n);
 }
 
+/* Not one that is only held up in its term, as by a long command. */
+static void a_leader_that_was_elected_with_a_backlog_hands_over(void **state)
+{
+    (void)state;
+    char text[ADMIN_TEXT_MAX];
+    struct net *n = net_new(14);
+    net_form(n, 3);
+    net_set_load(n, true, true);
+    net_run(n, SECOND);
+    net_lag(n, 0, true);
+    net_run(n, SECOND);
+    assert_int_equal(net_leader(n), 0);
+    const struct admin away = {.op = ADMIN_TRANSFER, .node = net_view(n, 1).node};
+    const struct admin back = {.op = ADMIN_TRANSFER, .node = net_view(n, 0).node};
+    assert_true(net_admin(n, 0, &away, text));
+    net_run(n, SECOND / 10);
+    assert_true(net_admin(n, 1, &back, text));
+    const uint64_t term = net_view(n, 0).term;
+    net_run(n, 2 * SECOND);
+    assert_true(net_leader(n) > 0);
+    assert_int_equal(net_view(n, 1).term, term + 1);
+    net_lag(n, 0, false);
+    assert_settles(n);
+    net_free(n);
+}
+
 /* Each write is done within an election timeout, but many wait: the oldest is always older than
  * that. Its disk works, so it goes on leading. */
 static void a_leader_whose_writes_queue_up_goes_on_leading(void **state)
@@ -641,6 +667,7 @@ int main(void)
         cmocka_unit_test(a_minority_answers_no_reads_and_loses_no_batch),
         cmocka_unit_test(any_node_tells_how_many_others_hold_an_entry),
         cmocka_unit_test(a_leader_with_a_dying_disk_hands_over),
+        cmocka_unit_test(a_leader_that_was_elected_with_a_backlog_hands_over),
         cmocka_unit_test(a_leader_whose_writes_queue_up_goes_on_leading),
         cmocka_unit_test(a_leader_whose_clock_is_wrong_hands_over),
         cmocka_unit_test(of_three_wrong_clocks_the_middle_one_leads),
