@@ -171,6 +171,7 @@ static void note_phases(struct shard *s, uint64_t began_us, uint64_t ended_us)
     phase_note(&s->phases, PHASE_APPLY, began_us, ended_us);
     phase_note(&s->phases, PHASE_WRITE, s->phases.since_us, ended_us);
     s->phases.mailed_us = 0;
+    s->own_apply_us = ended_us - began_us;
 }
 
 bool apply_is_due(const struct shard *s)

@@ -28,7 +28,9 @@
 #define ROUND_US_MAX 2000 /* with a window of one batch, a round takes less as a rule */
 #define NAP_FEW 6                 /* clients that are missing: each may be the last one */
 #define NAP_US_MAX 150
-#define PACED_SHARE 5             /* of quorum-wait-ms */
+#define PAUSE_TIMES 32            /* the apply of our last batch; */
+#define PAUSE_STEP_US 8000        /* once more after each of these, */
+#define PAUSE_SHARE 5             /* up to this part of quorum-wait-ms */
 #define BYTES_IN_FLIGHT_MAX ((uint64_t)64 << 20)
 #define PROBE_BYTES_MAX ((uint64_t)1 << 20)
 #define REQUESTS_IN_FLIGHT_MAX ((uint64_t)1 << 20)
@@ -169,13 +171,17 @@ static bool is_full(const struct batch *b)
     return b->closed || b->size >= CLOSE_BYTES || b->count >= CLOSE_REQUESTS;
 }
 
-/* Until when the next batch waits for a majority that is late (pace.h). If that stands still, one
- * goes now and then, so that no client's time runs out. */
+/* Until when the next batch waits for a majority that is late (pace.h). That may be held up by one
+ * long entry, and small writes add little to its backlog. So one batch at a time goes beyond the
+ * limit, after a pause that grows with its work and with the time that this lasts. */
 static uint64_t paced_until_us(const struct shard *s)
 {
     if (s->batch_max == 0 || s->next_number <= s->batch_max)
         return 0;
-    return s->sealed_count > 0 ? NEVER : s->settled_us + s->o.quorum_wait_ms * 1000 / PACED_SHARE;
+    if (s->sealed_count > 0)
+        return NEVER;
+    const uint64_t times = PAUSE_TIMES + (s->now_us - s->paced_us) / PAUSE_STEP_US;
+    return s->settled_us + MIN(times * s->own_apply_us, s->o.quorum_wait_ms * 1000 / PAUSE_SHARE);
 }
 
 static bool may_seal(const struct shard *s)

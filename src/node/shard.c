@@ -192,6 +192,7 @@ static void take_status(struct shard *s, const struct shard_mail *mail)
     s->space_own = mail->space_own;
     s->service = mail->service;
     s->is_alone = mail->voters == 1;
+    s->paced_us = s->batch_max == 0 ? s->now_us : s->paced_us;
     s->batch_max = mail->batch_max;
     s->status_term = mail->term;
     s->term = MAX(s->term, mail->term);

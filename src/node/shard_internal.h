@@ -148,7 +148,8 @@ struct shard {
     uint32_t sealed_count;
     uint64_t sealed_requests, sealed_bytes;
     uint64_t next_number, settled_number, settled_us;
-    uint64_t batch_max; /* pace.h */
+    uint64_t batch_max, paced_us; /* pace.h; since when there is such a limit */
+    uint64_t own_apply_us;        /* of our last batch */
     uint64_t pressed_us;   /* since when the cache is full of changes; NEVER: it is not */
     bool stalled;          /* a request's time was over, and none was done since */
     uint64_t round_us;     /* from seal to apply, smoothed */

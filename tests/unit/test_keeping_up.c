@@ -206,13 +206,23 @@ static void limit_batches(struct sw_world *w, uint64_t more)
     turns(w);
 }
 
-static void writes_wait_for_a_late_majority_but_not_until_their_time_is_over(void **state)
+/* The time of its apply is that of some looks at the clock. */
+static void write_and_limit(struct sw_world *w, uint64_t look_us)
+{
+    begin(w);
+    w->look_us = look_us;
+    write_now(w, "SET key:0 v");
+    w->look_us = 0;
+    w->shard->settled_us = w->now_us;
+    limit_batches(w, 0);
+}
+
+static void writes_wait_for_a_late_majority_in_one_batch(void **state)
 {
     (void)state;
     struct sw_world w;
-    begin(&w);
-    write_now(&w, "SET key:0 v");
-    limit_batches(&w, 0);
+    write_and_limit(&w, 50000);
+    const uint64_t entries = w.log_count;
     for (int i = 1; i <= 3; i++) {
         write_each(&w, "SET key:", i, 1, " v");
         turns(&w);
@@ -220,13 +230,28 @@ static void writes_wait_for_a_late_majority_but_not_until_their_time_is_over(voi
     assert_int_equal(key_count(&w), 1);
     limit_batches(&w, 1);
     assert_int_equal(key_count(&w), 4);
-    write_each(&w, "SET key:", 4, 1, " v");
-    for (int tenths = 1; tenths <= 12; tenths++) {
-        pass_round(&w);
-        assert_true(tenths > 9 || key_count(&w) == 4);
-    }
-    assert_int_equal(key_count(&w), 5);
+    assert_int_equal(w.log_count, entries + 1);
     sw_clear(&w);
+}
+
+/* Tenths of a second. */
+static int wait_of_a_write(uint64_t look_us)
+{
+    struct sw_world w;
+    int tenths = 0;
+    write_and_limit(&w, look_us);
+    sw_write(&w, NULL, "SET key:1 v");
+    for (turns(&w); key_count(&w) == 1 && tenths < 100; tenths++)
+        pass_round(&w);
+    sw_clear(&w);
+    return tenths;
+}
+
+static void a_majority_that_stands_still_holds_writes_by_their_work(void **state)
+{
+    (void)state;
+    assert_int_equal(wait_of_a_write(10), 0);
+    assert_in_range(wait_of_a_write(50000), 9, 12); /* not until their time is over */
 }
 
 static void surveys_take_as_many_graves_as_come(void **state)
@@ -258,7 +283,8 @@ int main(void)
         cmocka_unit_test(a_follower_passes_them_before_an_entry_comes),
         cmocka_unit_test(rows_are_purged_as_fast_as_they_are_buried),
         cmocka_unit_test(a_node_with_a_backlog_purges_too),
-        cmocka_unit_test(writes_wait_for_a_late_majority_but_not_until_their_time_is_over),
+        cmocka_unit_test(writes_wait_for_a_late_majority_in_one_batch),
+        cmocka_unit_test(a_majority_that_stands_still_holds_writes_by_their_work),
         cmocka_unit_test(surveys_take_as_many_graves_as_come),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
