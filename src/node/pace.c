@@ -4,6 +4,7 @@
 
 #define GROWTH_SHARE 4   /* in time, a node may seal by this part more than the majority applies, */
 #define END_ELECTIONS 10 /* and after so many election timeouts any number */
+#define TOLD_ELECTIONS 5 /* a node that is overloaded answers late, and still counts */
 
 void pace_tell(const struct consensus *c, struct raft_message *m)
 {
@@ -27,7 +28,9 @@ void pace_heard(struct consensus *c, struct raft_message *m)
 
 raft_index pace_told_by(const struct consensus *c, const struct peer *p)
 {
-    return p != NULL && c->now_us - p->applied_us < election_us(c) ? p->applied : 0;
+    if (p == NULL || !p->up[CHANNEL_CONTROL])
+        return 0;
+    return c->now_us - p->applied_us < TOLD_ELECTIONS * election_us(c) ? p->applied : 0;
 }
 
 static raft_index voter_applied(struct consensus *c, raft_node node)
@@ -97,8 +100,8 @@ static uint64_t late_batch_max(struct consensus *c, uint64_t gained)
     p->rest = (p->rest + gained) % quorum(c);
     p->late_us = c->now_us;
     p->ticks++;
-    if (p->batch_max == 0)
-        return c->batches_last + 1;
+    if (!p->is_late) /* what was left of a higher limit does not count */
+        return c->batches_last + MAX(share, 1);
     return MAX(p->batch_max, c->batches_last + share);
 }
 
@@ -118,4 +121,5 @@ void pace_tick(struct consensus *c)
         batch_max = MAX(p->batch_max, c->batches_last + gained + gained / GROWTH_SHARE + 1);
     c->status_due = c->status_due || batch_max != p->batch_max;
     p->batch_max = batch_max;
+    p->is_late = is_late(c, majority);
 }

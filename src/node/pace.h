@@ -30,7 +30,8 @@ struct pace {
     uint64_t rest;       /* entries that it applied, too few for a batch */
     uint64_t batch_max;  /* the highest number that the shard may seal; 0: any */
     uint64_t late_us;    /* when the majority was late last */
-    uint64_t ticks;      /* in which it was */
+    bool is_late;
+    uint64_t ticks; /* in which it was */
 };
 
 void pace_tick(struct consensus *c);
@@ -38,7 +39,7 @@ void pace_tick(struct consensus *c);
  * sender's out. 0 tells nothing. */
 void pace_tell(const struct consensus *c, struct raft_message *m);
 void pace_heard(struct consensus *c, struct raft_message *m);
-/* What p has told within an election timeout; else, and of NULL, 0. */
+/* What p has told lately; else, and of NULL, 0. */
 raft_index pace_told_by(const struct consensus *c, const struct peer *p);
 
 #endif

@@ -32,6 +32,7 @@ static void begin(struct world *w)
         for (int j = 0; j < w->count; j++) {
             node_set_add(&c->config.incoming, (raft_node)j + 1);
             c->peers[j].node = j == i ? 0 : (raft_node)j + 1;
+            c->peers[j].up[CHANNEL_CONTROL] = true;
         }
     }
 }
@@ -124,6 +125,21 @@ static void two_quick_nodes_of_five_keep_to_the_others(void **state)
         .count = 5, .speed = {QUICK, QUICK, SLOW, SLOW, SLOW}, .writes = {true, true}});
 }
 
+/* Then the majority's index leaps ahead to the leader's own, and falls back. */
+static void followers_that_fall_silent_at_times_are_waited_for(void **state)
+{
+    (void)state;
+    struct world w = {.count = 3, .speed = {2 * SLOW, SLOW, SLOW}, .writes = {true}};
+    begin(&w);
+    for (int i = 0; i < 40; i++) {
+        w.is_silent[1] = true;
+        run(&w, i % 10 == 0 ? 3 * SECOND / 2 : SECOND / 2);
+        w.is_silent[1] = false;
+        assert_in_range(run(&w, SECOND).backlog_ticks, 0, 2 * SECOND);
+    }
+    free(w.nodes);
+}
+
 static void assert_is_free(struct world w)
 {
     begin(&w);
@@ -158,7 +174,7 @@ static void the_limit_ends_with_its_cause(void **state)
         assert_int_not_equal(w.nodes[0].pace.batch_max, 0);
         w.is_silent[1] = dies;
         w.speed[1] = QUICK;
-        run(&w, 3 * SECOND);
+        run(&w, 4 * SECOND);
         assert_int_equal(w.nodes[0].pace.batch_max, 0);
         assert_int_equal(w.nodes[0].peers[1].late_since_us, 0);
         assert_int_not_equal(w.nodes[0].peers[2].late_since_us, 0);
@@ -172,6 +188,7 @@ int main(void)
         cmocka_unit_test(a_quick_leader_keeps_to_its_followers),
         cmocka_unit_test(a_quick_follower_keeps_to_the_others),
         cmocka_unit_test(two_quick_nodes_of_five_keep_to_the_others),
+        cmocka_unit_test(followers_that_fall_silent_at_times_are_waited_for),
         cmocka_unit_test(a_slow_minority_holds_nobody),
         cmocka_unit_test(who_does_not_tell_counts_as_up_to_date),
         cmocka_unit_test(the_limit_ends_with_its_cause),
