@@ -613,6 +613,12 @@ static void give_buckets_back(struct cache *c)
         c->hand = 0;
 }
 
+void cache_sweep(struct cache *c, size_t buckets)
+{
+    for (; buckets > 0 && c->lap < c->range_lap; buckets--)
+        evict_bucket(c, false);
+}
+
 void cache_turn(struct cache *c)
 {
     if (c->cut != NULL)

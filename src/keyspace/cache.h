@@ -115,6 +115,9 @@ void cache_know(struct cache *c, struct bytes key, const struct bytes *value);
  * (cache_range_room() tells how many more). For the graveyard only; not inside a savepoint. */
 void cache_del_range(struct cache *c, struct bytes from, struct bytes to);
 size_t cache_range_room(const struct cache *c);
+/* Room comes back when the rows of flushed ranges have left memory, which turns do slowly. This
+ * looks through so many buckets more; it ends what was borrowed, as cache_turn() does. */
+void cache_sweep(struct cache *c, size_t buckets);
 /* The same as cache_del() of each of the count rows in [from, to), in the time of one. The flush
  * worker and later turns do the work. */
 void cache_del_rows(struct cache *c, struct bytes from, struct bytes to, uint64_t count);

@@ -83,6 +83,8 @@ void purge_turn(struct shard *s)
     s->purging = graveyard_count(s->keyspace) > 0;
     if (!s->purging)
         return;
+    if (cache_range_room(s->cache) == 0)
+        cache_sweep(s->cache, owed);
     const uint64_t began_us = s->o.clock.boot_us(s->o.clock.context);
     s->purging = graveyard_purge(s->keyspace, MAX(rows, owed)) > 0;
     const uint64_t now_us = s->o.clock.boot_us(s->o.clock.context), took_us = now_us - began_us;

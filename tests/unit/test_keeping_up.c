@@ -177,6 +177,28 @@ static void rows_are_purged_as_fast_as_they_are_buried(void **state)
     sw_clear(&w);
 }
 
+/* Large graves go as ranges, of which few may stand until memory was looked through. */
+static void large_objects_are_purged_as_fast_as_they_are_buried(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    write_each(&w, "HSET h f", 0, 17000, " v");
+    write_each(&w, "SET key:", 0, 50000, " v");
+    sw_settle(&w);
+    for (uint8_t i = 0; i < CACHE_RANGES_MAX; i++) {
+        const uint8_t from[] = {'I', 0xff, i}, to[] = {'I', 0xff, i + 1};
+        cache_del_range(w.shard->cache, bytes_of(from, sizeof(from)), bytes_of(to, sizeof(to)));
+    }
+    shard_want_flush(w.shard);
+    for (int round = 0; round < ROUNDS; round++) {
+        sw_write(&w, NULL, "COPY h copy REPLACE");
+        pass_round(&w);
+    }
+    assert_in_range(graveyard_purged(shard_keyspace(w.shard)), ROUNDS / 4, ROUNDS);
+    sw_clear(&w);
+}
+
 /* Each entry fills the cache. */
 static void a_node_with_a_backlog_purges_too(void **state)
 {
@@ -282,6 +304,7 @@ int main(void)
         cmocka_unit_test(a_leader_passes_deadlines_that_have_gone_in_slices),
         cmocka_unit_test(a_follower_passes_them_before_an_entry_comes),
         cmocka_unit_test(rows_are_purged_as_fast_as_they_are_buried),
+        cmocka_unit_test(large_objects_are_purged_as_fast_as_they_are_buried),
         cmocka_unit_test(a_node_with_a_backlog_purges_too),
         cmocka_unit_test(writes_wait_for_a_late_majority_in_one_batch),
         cmocka_unit_test(a_majority_that_stands_still_holds_writes_by_their_work),
