@@ -99,7 +99,6 @@ static uint64_t late_batch_max(struct consensus *c, uint64_t gained)
     const uint64_t share = (p->rest + gained) / quorum(c);
     p->rest = (p->rest + gained) % quorum(c);
     p->late_us = c->now_us;
-    p->ticks++;
     if (!p->is_late) /* what was left of a higher limit does not count */
         return c->batches_last + MAX(share, 1);
     return MAX(p->batch_max, c->batches_last + share);
@@ -119,6 +118,7 @@ void pace_tick(struct consensus *c)
     else if (p->batch_max != 0 && majority != 0 &&
              c->now_us - p->late_us < END_ELECTIONS * election_us(c))
         batch_max = MAX(p->batch_max, c->batches_last + gained + gained / GROWTH_SHARE + 1);
+    p->ticks += p->batch_max != 0 && c->batches_last >= p->batch_max;
     c->status_due = c->status_due || batch_max != p->batch_max;
     p->batch_max = batch_max;
     p->is_late = is_late(c, majority);

@@ -10,8 +10,8 @@
  * A node is late if it lacks what this one had applied an election timeout and two heartbeats ago.
  * While the majority is late, this node's batches are limited to a share of the entries that the
  * majority applies; then the limit rises by degrees. Who is silent, takes a snapshot or runs a
- * build that does not tell counts as up to date. So a minority never slows the others, and neither
- * do the survivors of a failover. */
+ * build that does not tell counts as up to date. So a minority never slows the others, and the
+ * survivors of a failover do not wait for each other's backlog. */
 
 #ifndef NODE_PACE_H
 #define NODE_PACE_H
@@ -31,7 +31,7 @@ struct pace {
     uint64_t batch_max;  /* the highest number that the shard may seal; 0: any */
     uint64_t late_us;    /* when the majority was late last */
     bool is_late;
-    uint64_t ticks; /* in which it was */
+    uint64_t ticks; /* at which the limit was reached */
 };
 
 void pace_tick(struct consensus *c);

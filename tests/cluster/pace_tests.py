@@ -54,4 +54,19 @@ def a_node_with_a_backlog_tells_its_clients_so() -> None:
                 raise AssertionError("a read waited for the backlog, after %d refusals" % refusals)
 
 
-TESTS = [a_leader_writes_no_faster_than_its_followers_apply, a_node_with_a_backlog_tells_its_clients_so]
+def the_leader_names_a_node_that_stays_late() -> None:
+    with Cluster(3, namespaces=False, steady_disk=True) as cluster:
+        leader = with_a_set(cluster)
+        node = cluster.followers()[0]
+        finding = "Node %s has been late in applying the log" % node.info("raft")["raft_node_id"]
+        Client(node.address).send("DEBUG", "SLEEP", patience(60))
+        end = time.monotonic() + patience(30)
+        while finding not in leader.call("RAFT", "DOCTOR").decode():
+            assert time.monotonic() < end, leader.call("RAFT", "DOCTOR")
+            leader.call("INCR", "counter")
+            time.sleep(0.1)
+        node.kill()
+
+
+TESTS = [a_leader_writes_no_faster_than_its_followers_apply, a_node_with_a_backlog_tells_its_clients_so,
+         the_leader_names_a_node_that_stays_late]

@@ -102,6 +102,8 @@ static void assert_is_paced(struct world w)
     const struct outcome o = run(&w, 60 * SECOND);
     assert_in_range(o.rate, SLOW * 7 / 10, SLOW);
     assert_in_range(o.backlog_ticks, 0, SECOND);
+    for (int i = 0; i < w.count; i++)
+        assert_int_equal(w.nodes[i].pace.ticks > 0, w.writes[i]);
     free(w.nodes);
 }
 
@@ -109,6 +111,13 @@ static void a_quick_leader_keeps_to_its_followers(void **state)
 {
     (void)state;
     assert_is_paced((struct world){.count = 3, .speed = {QUICK, SLOW, SLOW}, .writes = {true}});
+}
+
+static void a_quick_node_without_writers_counts_no_wait(void **state)
+{
+    (void)state;
+    assert_is_paced(
+        (struct world){.count = 5, .speed = {QUICK, QUICK, SLOW, SLOW, SLOW}, .writes = {true}});
 }
 
 static void a_quick_follower_keeps_to_the_others(void **state)
@@ -186,6 +195,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_quick_leader_keeps_to_its_followers),
+        cmocka_unit_test(a_quick_node_without_writers_counts_no_wait),
         cmocka_unit_test(a_quick_follower_keeps_to_the_others),
         cmocka_unit_test(two_quick_nodes_of_five_keep_to_the_others),
         cmocka_unit_test(followers_that_fall_silent_at_times_are_waited_for),
