@@ -123,22 +123,32 @@ static bool is_of_our_term(const struct consensus *c, raft_index index)
     return raft_entry_at(c->raft, index, &e) && e.term == c->term;
 }
 
+/* A voter that has applied an entry of our term; 0 = none is known. */
+static raft_node without_backlog(struct consensus *c)
+{
+    const struct raft_set *voters = &c->config.incoming;
+    for (uint32_t i = 0; i < voters->count; i++)
+        if (is_of_our_term(c, pace_told_by(c, peer_find(c, voters->node[i]))))
+            return voters->node[i];
+    return 0;
+}
+
 static void look_at_backlog(struct consensus *c)
 {
     if (!is_leader(c) || c->backlog_term == c->term ||
         c->now_us - c->leader_since_us < BACKLOG_ELECTIONS * election_us(c))
         return;
-    if (is_of_our_term(c, c->applied_index))
+    if (is_of_our_term(c, c->applied_index)) {
         c->backlog_term = c->term;
-    for (uint32_t i = 0; c->backlog_term != c->term && i < c->config.incoming.count; i++) {
-        const struct peer *p = peer_find(c, c->config.incoming.node[i]);
-        if (!is_of_our_term(c, pace_told_by(c, p)))
-            continue;
-        log_warn("consensus", "this node has much of the log still to apply: handing over",
-                 "entries=%" PRIu64 " to=%" PRIu64, c->commit_index - c->applied_index, p->node);
-        c->backlog_term = c->term;
-        step_quietly(c, &(struct raft_input){.type = RAFT_TRANSFER, .node = p->node});
+        return;
     }
+    const raft_node to = without_backlog(c);
+    if (to == 0)
+        return;
+    log_warn("consensus", "this node has much of the log still to apply: handing over",
+             "entries=%" PRIu64 " to=%" PRIu64, c->commit_index - c->applied_index, to);
+    c->backlog_term = c->term;
+    step_quietly(c, &(struct raft_input){.type = RAFT_TRANSFER, .node = to});
 }
 
 /* --- clock ------------------------------------------------------------------------------------ */

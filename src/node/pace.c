@@ -2,6 +2,8 @@
 
 #include "node/consensus_internal.h"
 
+#include "raft/quorum.h"
+
 #define GROWTH_SHARE 4   /* in time, a node may seal by this part more than the majority applies, */
 #define END_ELECTIONS 10 /* and after so many election timeouts any number */
 #define TOLD_ELECTIONS 5 /* a node that is overloaded answers late, and still counts */
@@ -41,27 +43,17 @@ static raft_index voter_applied(struct consensus *c, raft_node node)
     return told == 0 ? UINT64_MAX : told;
 }
 
-static uint32_t quorum(const struct consensus *c)
-{
-    return c->config.incoming.count / 2 + 1;
-}
-
 static raft_index majority_applied(struct consensus *c)
 {
     if (!is_leader(c))
         return c->leader == 0 ? 0 : pace_told_by(c, peer_find(c, c->leader));
-    const struct raft_set *voters = &c->config.incoming;
-    raft_index applied[RAFT_NODES_MAX], best = 0;
-    for (uint32_t i = 0; i < voters->count; i++)
-        applied[i] = voter_applied(c, voters->node[i]);
-    for (uint32_t i = 0; i < voters->count; i++) {
-        uint32_t as_far = 0;
-        for (uint32_t j = 0; j < voters->count; j++)
-            as_far += applied[j] >= applied[i];
-        if (as_far >= quorum(c))
-            best = MAX(best, applied[i]);
-    }
-    return best == UINT64_MAX ? 0 : best;
+    const struct raft_config staying = {.incoming = c->config.incoming};
+    struct ballot ballot;
+    ballot_init(&ballot);
+    for (uint32_t i = 0; i < staying.incoming.count; i++)
+        ballot_add(&ballot, staying.incoming.node[i], voter_applied(c, staying.incoming.node[i]));
+    const raft_index applied = quorum_value(&staying, &ballot);
+    return applied == UINT64_MAX ? 0 : applied;
 }
 
 /* An index is told after a heartbeat has brought the commit, and passed on with another one. */
@@ -96,8 +88,9 @@ static void note_late_peers(struct consensus *c)
 static uint64_t late_batch_max(struct consensus *c, uint64_t gained)
 {
     struct pace *p = &c->pace;
-    const uint64_t share = (p->rest + gained) / quorum(c);
-    p->rest = (p->rest + gained) % quorum(c);
+    const uint32_t quorum = c->config.incoming.count / 2 + 1;
+    const uint64_t share = (p->rest + gained) / quorum;
+    p->rest = (p->rest + gained) % quorum;
     p->late_us = c->now_us;
     if (!p->is_late) /* what was left of a higher limit does not count */
         return c->batches_last + MAX(share, 1);

@@ -551,8 +551,9 @@ uint64_t propose_due_us(const struct shard *s)
         due_us = deadline(s, batch_record(b, 0));
         if (s->leader != 0 && s->now_us < s->linger.until_us)
             due_us = MIN(due_us, s->linger.until_us);
-        if (s->now_us < paced_until_us(s))
-            due_us = MIN(due_us, paced_until_us(s));
+        const uint64_t paced_us = paced_until_us(s);
+        if (s->now_us < paced_us)
+            due_us = MIN(due_us, paced_us);
         if (may_seal(s))
             due_us = MIN(due_us, s->now_us + 1000); /* consensus' mailbox was full */
     }
