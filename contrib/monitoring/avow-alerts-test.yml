@@ -19,7 +19,9 @@ tests:
       - {series: 'avow_disk_free_bytes{job="avow",instance="a"}', values: "5000x100"}
       - {series: 'avow_disk_reserve_bytes{job="avow",instance="a"}', values: "1000x100"}
       - {series: 'avow_raft_is_ready{job="avow",instance="a"}', values: "1x100"}
+      - {series: 'avow_raft_is_behind{job="avow",instance="a"}', values: "0x100"}
     alert_rule_test:
+      - {eval_time: 5m, alertname: AvowNodeIsBehind}
       - {eval_time: 5m, alertname: AvowNodeDown}
       - {eval_time: 5m, alertname: AvowAllDown}
       - {eval_time: 5m, alertname: AvowNoLeader}
@@ -43,7 +45,15 @@ tests:
       - {series: 'avow_disk_space_level{job="avow",instance="a"}', values: "1x100"}
       - {series: 'avow_raft_is_ready{job="avow",instance="a"}', values: "0x100"}
       - {series: 'avow_backup_age_seconds{job="avow",instance="a"}', values: "200000x100"}
+      - {series: 'avow_raft_is_behind{job="avow",instance="b"}', values: "1x100"}
     alert_rule_test:
+      - eval_time: 5m
+        alertname: AvowNodeIsBehind
+        exp_alerts:
+          - exp_labels: {job: avow, instance: b, severity: warning}
+            exp_annotations:
+              summary: b is behind the others, and answers -LOADING
+              description: If it does not catch up, give it as much processor, disk and cache-size as the others have.
       - {eval_time: 5m, alertname: AvowAllDown}
       - eval_time: 5m
         alertname: AvowNodeDown

@@ -40,6 +40,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} answers -LOADING"
           description: It waits for a majority, for a snapshot, or to be introduced by RAFT ADD.
+      - alert: AvowNodeIsBehind
+        expr: avow_raft_is_behind{job="avow"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is behind the others, and answers -LOADING"
+          description: If it does not catch up, give it as much processor, disk and cache-size as the others have.
       - alert: AvowStateDiffers
         expr: avow_raft_quarantined{job="avow"} == 1
         labels: {severity: critical}

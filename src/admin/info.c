@@ -231,7 +231,8 @@ static void seconds_or_none(struct buf *to, const char *name, bool is_known, uin
 static void info_persistence(struct server *s, struct buf *to)
 {
     const struct saving *saving = &s->saving;
-    number(to, "loading", !s->is_ready || s->status.service == SERVICE_LOADING);
+    number(to, "loading",
+           !s->is_ready || s->status.service == SERVICE_LOADING || s->status.is_behind);
     as_idle(to, "async_loading:0\r\ncurrent_cow_peak:0\r\ncurrent_cow_size:0\r\n"
                 "current_cow_size_age:0\r\ncurrent_fork_perc:0.00\r\n"
                 "current_save_keys_processed:0\r\ncurrent_save_keys_total:0\r\n");
@@ -611,6 +612,7 @@ static void raft_fields(struct server *s, struct buf *to)
     number(to, "raft_archive_failing_ms", status->archive_failing_ms);
     number(to, "raft_archive_gaps", status->archive_gaps);
     number(to, "raft_ready", s->is_ready);
+    number(to, "raft_behind", s->status.is_behind);
     text(to, "raft_service", service_names[s->status.service]);
     buf_printf(to, "raft_digest:%016llx\r\n", U(s->status.digest));
     text(to, "raft_disk_space", space_names[status->space]);

@@ -252,6 +252,8 @@ static void metrics_role(struct server *s, struct buf *to)
     gauge(to, "avow_raft_voted_for", raft->voted_for, "Whom it voted for in this term; 0: nobody.");
     gauge(to, "avow_raft_leader", raft->leader, "The leader's number; 0: none is known.");
     gauge(to, "avow_raft_is_ready", s->is_ready, "1: it has once been up to date since its start.");
+    gauge(to, "avow_raft_is_behind", s->status.is_behind,
+          "1: it has so much to apply that it answers LOADING.");
     gauge(to, "avow_raft_voters", raft->config.incoming.count, "Members that vote.");
     gauge(to, "avow_raft_learners", raft->config.learners.count, "Members that do not.");
     gauge(to, "avow_raft_quarantined", s->consensus.quarantined,

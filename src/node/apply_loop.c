@@ -16,6 +16,7 @@
 #define APPLY_REQUESTS_PER_TURN 8192
 #define APPLY_BUDGET_US 5000
 #define AHEAD_ROWS 1024 /* of entries, under way: with so many no further entry is looked at */
+#define AHEAD_ENTRIES 1024
 
 static struct committed *committed_at(const struct shard *s, size_t n)
 {
@@ -26,7 +27,8 @@ static struct committed *committed_at(const struct shard *s, size_t n)
  * under way, and be evicted before their turn. */
 static void look_ahead(struct shard *s)
 {
-    while (s->committed_seen < s->committed_count && fetch_entry_rows(s) < AHEAD_ROWS) {
+    const size_t count = MIN(s->committed_count, AHEAD_ENTRIES);
+    while (s->committed_seen < count && fetch_entry_rows(s) < AHEAD_ROWS) {
         struct committed *entry = committed_at(s, s->committed_seen++);
         if (entry->passes == 0)
             fetch_for_entry(s, entry);
@@ -256,6 +258,7 @@ static void reply_end(void *context, uint64_t batch, uint32_t ordinal, const str
         return;
     record->slot = NULL;
     slot->record = NULL;
+    s->backlog.answered_us = s->now_us;
     s->o.host->reply_end(s->o.context, slot, reply, command);
 }
 

@@ -54,6 +54,7 @@ void step_quietly(struct consensus *c, const struct raft_input *input)
 static void mail_applied(struct consensus *c, const struct consensus_mail *mail)
 {
     forward_settled(c, mail->batch);
+    c->is_behind = mail->ok;
     if (snapshot_is_installing(c))
         return; /* the core learns it with the rest */
     step_quietly(c, &(struct raft_input){.type = RAFT_APPLIED, .index = mail->index});

@@ -127,8 +127,9 @@ struct consensus {
     struct watched watched; /* sight.h */
 
     bool ineligible, disk_decides; /* the core was told not to campaign; it waits for our disk */
-    uint64_t disk_transfer_us, disk_warned_us, clock_transfer_us;
+    uint64_t disk_transfer_us, disk_warned_us, clock_transfer_us, backlog_transfer_us;
     raft_term backlog_term; /* in which we led without a backlog, or tried to hand over for one */
+    bool is_behind;         /* as the shard said (backlog.c) */
 };
 
 static inline bool is_leader(const struct consensus *c) { return c->role == RAFT_LEADER; }

@@ -20,7 +20,6 @@
 #define ROUNDS_MAX RAFT_READS_MAX
 #define INBOUND_BYTES_MAX (64u << 20)/* frames noted and not yet handled */
 #define MAIL_ROOM_KEPT 512           /* of the shard's mailbox: for read indexes, status, admin */
-#define UNAPPLIED_MAX TO_SHARD_MAX   /* entries mailed and not yet applied */
 #define LEASE_ROUNDS 64              /* rounds whose time of sending is remembered */
 
 /* --- output.c --------------------------------------------------------------------------------- */

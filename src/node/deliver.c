@@ -151,6 +151,7 @@ static void mail_status(struct consensus *c)
         .term = c->term,
         .leader = c->leader,
         .commit_index = c->commit_index,
+        .index = c->pace.lacked,
         .batch_max = c->pace.batch_max,
         .voters = c->config.incoming.count,
         .space = (uint8_t)c->space.level,

@@ -4,8 +4,9 @@
  *           oldest outstanding write, and of those that may be synced with it, may take: to a peer
  *           whose disk holds more than ours does; if that fails it steps down; if no peer is
  *           better it stays. A node in that state does not campaign.
- *   apply   it was elected with a backlog, for which its clients, expiry and eviction would wait:
- *           to a voter that has applied an entry of its term
+ *   apply   it was elected with a backlog, or has fallen behind (backlog.c), so that its clients,
+ *           expiry and eviction would wait: to the voter that has applied most, if that is of its
+ *           term
  *   peers   those it does not hear are told to the shard: what is pushed is not for their clients
  *   clock   its wall is more than WALL_OFF_MS off the median of the voters': to the voter whose
  *           wall is nearest to it */
@@ -123,31 +124,40 @@ static bool is_of_our_term(const struct consensus *c, raft_index index)
     return raft_entry_at(c->raft, index, &e) && e.term == c->term;
 }
 
-/* A voter that has applied an entry of our term; 0 = none is known. */
+/* The voter that has applied most: more than we have, and an entry of our term; 0 = none has. */
 static raft_node without_backlog(struct consensus *c)
 {
     const struct raft_set *voters = &c->config.incoming;
-    for (uint32_t i = 0; i < voters->count; i++)
-        if (is_of_our_term(c, pace_told_by(c, peer_find(c, voters->node[i]))))
-            return voters->node[i];
-    return 0;
+    raft_index best_index = c->applied_index;
+    raft_node best = 0;
+    for (uint32_t i = 0; i < voters->count; i++) {
+        const raft_index index = pace_told_by(c, peer_find(c, voters->node[i]));
+        if (index > best_index && is_of_our_term(c, index)) {
+            best = voters->node[i];
+            best_index = index;
+        }
+    }
+    return best;
+}
+
+static bool has_backlog(struct consensus *c)
+{
+    if (c->backlog_term != c->term && is_of_our_term(c, c->applied_index))
+        c->backlog_term = c->term;
+    if (c->backlog_term != c->term)
+        return c->now_us - c->leader_since_us >= BACKLOG_ELECTIONS * election_us(c);
+    return c->is_behind && c->now_us - c->backlog_transfer_us >= AGAIN_US;
 }
 
 static void look_at_backlog(struct consensus *c)
 {
-    if (!is_leader(c) || c->backlog_term == c->term ||
-        c->now_us - c->leader_since_us < BACKLOG_ELECTIONS * election_us(c))
-        return;
-    if (is_of_our_term(c, c->applied_index)) {
-        c->backlog_term = c->term;
-        return;
-    }
-    const raft_node to = without_backlog(c);
+    const raft_node to = is_leader(c) && has_backlog(c) ? without_backlog(c) : 0;
     if (to == 0)
         return;
     log_warn("consensus", "this node has much of the log still to apply: handing over",
              "entries=%" PRIu64 " to=%" PRIu64, c->commit_index - c->applied_index, to);
     c->backlog_term = c->term;
+    c->backlog_transfer_us = c->now_us;
     step_quietly(c, &(struct raft_input){.type = RAFT_TRANSFER, .node = to});
 }
 

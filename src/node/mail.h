@@ -18,13 +18,14 @@ struct admin;
 /* Their bytes, so that large values do not pile up before a disk or a link; one more may go. */
 #define BYTES_UNSETTLED_MAX ((uint64_t)16 << 20)
 #define TO_SHARD_MAX 8192
+#define UNAPPLIED_MAX TO_SHARD_MAX /* entries mailed and not yet applied */
 
 enum consensus_mail_kind {
     MAIL_BATCH,     /* a sealed batch: .block (requests), .batch, .term, .count. Numbers rise, with
                        gaps; the same number comes again with a newer term (§3.1 step 11) */
     MAIL_READ,      /* .read_id: tell the read index */
     MAIL_APPLIED,   /* .index applied, .batch: own batches up to here are settled;
-                       .unflushed_bytes */
+                       .unflushed_bytes; .ok: the node is behind (backlog.c) */
     MAIL_DURABLE,   /* .index, .term: a flush up to here was ingested; .bytes: of the state on disk;
                        .unflushed_bytes: of changes that are in memory alone */
     MAIL_DIGEST,    /* .index, .id: the running digest there (digest.h) */
@@ -55,7 +56,7 @@ enum shard_mail_kind {
     MAIL_FLUSH,     /* .index: flush as soon as it is applied, for MAIL_DURABLE */
     MAIL_READ_INDEX,/* .read_id .ok .index .clock_ms: the leader's clock when it was asked */
     MAIL_STATUS,    /* .role .term .leader .commit_index .voters .space .space_own
-                       .service .batch_max */
+                       .service .batch_max; .index: applied by a majority and not here, else 0 */
     MAIL_SILENT,    /* .node: we lead, and it seems to be dead */
     MAIL_RELAYED,   /* of a MAIL_RELAY of another node: .node .boot .stream .sequence .index (stamp)
                        .block */

@@ -112,7 +112,9 @@ void pace_tick(struct consensus *c)
              c->now_us - p->late_us < END_ELECTIONS * election_us(c))
         batch_max = MAX(p->batch_max, c->batches_last + gained + gained / GROWTH_SHARE + 1);
     p->ticks += p->batch_max != 0 && c->batches_last >= p->batch_max;
-    c->status_due = c->status_due || batch_max != p->batch_max;
+    const raft_index lacked = majority > c->applied_index ? majority : 0;
+    c->status_due = c->status_due || batch_max != p->batch_max || lacked != p->lacked;
+    p->lacked = lacked;
     p->batch_max = batch_max;
     p->is_late = is_late(c, majority);
 }

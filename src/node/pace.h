@@ -27,6 +27,7 @@ struct pace {
     raft_index marks[PACE_MARKS]; /* our applied index at times, the oldest first */
     uint64_t mark_us;
     raft_index majority; /* up to here it has applied; 0: not known */
+    raft_index lacked;   /* the same if this node has applied less; else 0 */
     uint64_t rest;       /* entries that it applied, too few for a batch */
     uint64_t batch_max;  /* the highest number that the shard may seal; 0: any */
     uint64_t late_us;    /* when the majority was late last */

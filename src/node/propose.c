@@ -52,10 +52,13 @@ bool shard_has_room(const struct shard *s)
 
 enum shard_room shard_room(const struct shard *s)
 {
+    if (cache_is_pressed(s->cache) && s->pressed_us != NEVER &&
+        s->now_us >= s->pressed_us + s->o.quorum_wait_ms * 1000)
+        return ROOM_NO_FLUSH;
+    if (backlog_refuses_writes(s))
+        return ROOM_BEHIND;
     if (shard_has_room(s))
         return ROOM_NOW;
-    if (s->pressed_us != NEVER && s->now_us >= s->pressed_us + s->o.quorum_wait_ms * 1000)
-        return ROOM_NO_FLUSH;
     return s->stalled && is_crowded(s) ? ROOM_NO_QUORUM : ROOM_LATER;
 }
 
@@ -524,11 +527,13 @@ static void withdraw(struct shard *s)
 /* Mailed once, in whatever term: nobody knows. The batch stays until it is settled or cannot be. */
 static void give_up(struct shard *s)
 {
+    const char *const what = backlog_exists(s)
+                                 ? "UNCERTAIN this node is behind and did not come to the request"
+                                 : "UNCERTAIN no majority of the cluster confirmed the request";
     for (struct batch *b = first_sealed(s); b != NULL; b = next_sealed(s, b)) {
         while (b->done < b->count && deadline(s, batch_record(b, b->done)) <= s->now_us) {
             s->stalled = true;
-            shard_time_out(s, batch_record(b, b->done++),
-                           "UNCERTAIN no majority of the cluster confirmed the request",
+            shard_time_out(s, batch_record(b, b->done++), what,
                            "may or may not have been executed");
         }
         if (b->done < b->count)

@@ -467,10 +467,11 @@ static uint32_t waiting_from(const struct batch *b)
     return MAX(b->done, b->late);
 }
 
-/* What waits for an index that comes with a snapshot would wait for all of it. */
+/* What waits for an index that comes with a snapshot, or after a long backlog, would wait for all
+ * of it. */
 static uint64_t read_deadline(const struct shard *s, const struct record *record)
 {
-    return s->service == SERVICE_LOADING ? 0 : shard_deadline(s, record);
+    return s->service == SERVICE_LOADING || s->backlog.is_behind ? 0 : shard_deadline(s, record);
 }
 
 static void refuse_late(struct shard *s, struct batch *b)
@@ -481,7 +482,9 @@ static void refuse_late(struct shard *s, struct batch *b)
             return;
         if (s->service == SERVICE_LOADING)
             shard_refuse(s, record, SHARD_LOADING_TEXT);
-        else if (b->index > s->applied_index && s->committed_count > 0)
+        else if (s->backlog.is_behind)
+            shard_refuse(s, record, SHARD_BEHIND_TEXT);
+        else if (b->index > s->applied_index && backlog_exists(s))
             shard_time_out(s, record, "CLUSTERDOWN this node is behind and did not catch up",
                            "not executed");
         else

@@ -194,6 +194,7 @@ static void take_status(struct shard *s, const struct shard_mail *mail)
     s->is_alone = mail->voters == 1;
     s->paced_us = s->batch_max == 0 ? s->now_us : s->paced_us;
     s->batch_max = mail->batch_max;
+    s->backlog.majority = mail->index;
     s->status_term = mail->term;
     s->term = MAX(s->term, mail->term);
     if (changed)
@@ -261,7 +262,7 @@ static bool mail_applied(struct shard *s)
 {
     const struct consensus_mail mail = {
         .kind = MAIL_APPLIED, .index = s->applied_index, .batch = s->settled_number,
-        .unflushed_bytes = cache_unflushed_bytes(s->cache)};
+        .unflushed_bytes = cache_unflushed_bytes(s->cache), .ok = s->backlog.is_behind};
     if (s->applied_index - s->woken_index < QUIET_ENTRIES_MAX && s->quiet_bytes < QUIET_BYTES_MAX)
         return mailbox_leave(s->o.outbox, &mail);
     if (!shard_mail(s, &mail))
@@ -273,12 +274,14 @@ static bool mail_applied(struct shard *s)
 
 static void tell_applied(struct shard *s)
 {
-    if (s->applied_index == s->told_index && s->settled_number == s->told_number)
+    if (s->applied_index == s->told_index && s->settled_number == s->told_number &&
+        s->backlog.is_behind == s->backlog.told_behind)
         return;
     if (!mail_applied(s))
         return;
     s->told_index = s->applied_index;
     s->told_number = s->settled_number;
+    s->backlog.told_behind = s->backlog.is_behind;
 }
 
 void shard_listen(struct shard *s, bool listens)
@@ -357,6 +360,7 @@ uint64_t shard_turn(struct shard *s)
     purge_before_apply(s);
     apply_loop_run(s);
     install_turn(s);
+    backlog_turn(s);
     reads_run(s);
     eviction_turn(s);
     if (s->applied_index != applied_before) { /* that may have opened the window, or the term */
@@ -406,6 +410,7 @@ void shard_status(const struct shard *s, struct shard_status *status)
         .space = s->space,
         .space_own = s->space_own,
         .is_alone = s->is_alone,
+        .is_behind = s->backlog.is_behind,
         .service = s->service,
         .level = machine_level(s->machine),
         .ready = s->ready,

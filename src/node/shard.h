@@ -139,6 +139,7 @@ enum shard_room {
     ROOM_LATER,     /* soon, as far as anybody knows: clients are not read meanwhile */
     ROOM_NO_QUORUM, /* nothing of what is in flight gets done */
     ROOM_NO_FLUSH,  /* the cache is full of changes, and the disk does not take them */
+    ROOM_BEHIND,    /* the node is behind, and would not come to a write in time (backlog.c) */
 };
 enum shard_room shard_room(const struct shard *s);
 
@@ -198,6 +199,7 @@ uint64_t shard_compaction_room(uint64_t disk_reserve, uint64_t live_bytes);
 /* --- for INFO and the like -------------------------------------------------------------------- */
 
 #define SHARD_LOADING_TEXT "LOADING Redis is loading the dataset in memory"
+#define SHARD_BEHIND_TEXT "LOADING this node is behind the others, not executed: use another node"
 
 struct shard_status {
     uint64_t applied_index, applied_term, clock_ms, durable_applied, digest;
@@ -208,6 +210,7 @@ struct shard_status {
     uint8_t service; /* enum service */
     uint32_t level;  /* feature level, as applied */
     bool is_alone;   /* there is no other voter */
+    bool is_behind;  /* reads are refused (backlog.c) */
     uint64_t ended_in; /* the entry in which the last start ended, until it is ready; 0 = none */
     bool ready; /* what the first leader it knew had committed at contact is applied */
     uint64_t requests_in_flight, bytes_in_flight;

@@ -12,7 +12,8 @@
 #include "node/relay.h"
 #include "node/shard.h"
 
-#define COMMITTED_MAX 1024 /* entries taken out of the mailbox and not yet applied */
+/* Entries taken out of the mailbox and not yet applied: no other mail waits behind a backlog. */
+#define COMMITTED_MAX (UNAPPLIED_MAX + 1)
 #define OWNERS_MAX 64      /* connections told apart while their reads wait for an expiry */
 
 /* A committed entry that waits to be applied. */
@@ -114,6 +115,14 @@ struct shrink {
     uint32_t steps_left;
 };
 
+/* What a majority has applied, and this node has not (backlog.c). */
+struct backlog {
+    uint64_t majority; /* as MAIL_STATUS said */
+    uint64_t lap_end, lap_us; /* an index, 0: there is no lap; when it began */
+    uint64_t answered_us;     /* when apply last replied to a client */
+    bool is_behind, told_behind; /* the last: by MAIL_APPLIED */
+};
+
 /* A snapshot to be put in the place of the state (install.c). */
 enum install_step { INSTALL_NONE, INSTALL_DUE, INSTALL_TELL };
 struct install {
@@ -210,6 +219,7 @@ struct shard {
     bool flush_wanted, durable_due, purging;
     uint64_t flushes, last_flush_ms, installs, state_bytes; /* the last: on the disk */
 
+    struct backlog backlog;
     struct purge purge;
     struct shrink shrink;
     struct install install;
@@ -272,6 +282,12 @@ bool apply_is_due(const struct shard *s);
 void apply_free_all(struct shard *s);
 void apply_mark_open(struct shard *s);
 void apply_mark_close(struct shard *s); /* nothing is in hand, and the node is ready or ends */
+
+/* --- backlog.c -------------------------------------------------------------------------------- */
+
+void backlog_turn(struct shard *s);
+bool backlog_exists(const struct shard *s); /* something is committed, and not applied here */
+bool backlog_refuses_writes(const struct shard *s);
 
 /* --- reads.c ---------------------------------------------------------------------------------- */
 

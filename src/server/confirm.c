@@ -13,7 +13,7 @@ bool confirm_may_ask(const struct server *s)
 bool confirm_is_vain(const struct server *s)
 {
     return (s->confirm_failed && s->status.leader == 0) || s->status.room == ROOM_NO_QUORUM ||
-           s->status.room == ROOM_NO_FLUSH;
+           s->status.room == ROOM_NO_FLUSH || s->status.is_behind;
 }
 
 static void read_free(struct confirm_read *read)

@@ -38,8 +38,10 @@ const char *refusal_absent(struct bytes name)
 
 const char *refusal_judge(const struct server *s)
 {
-    return s->status.service == SERVICE_LOADING
-               ? SHARD_LOADING_TEXT
+    if (s->status.service == SERVICE_LOADING)
+        return SHARD_LOADING_TEXT;
+    return s->status.is_behind
+               ? SHARD_BEHIND_TEXT
                : "CLUSTERDOWN no majority of the cluster is there to say who may do what, not "
                  "executed";
 }
@@ -53,6 +55,8 @@ const char *refusal_room(const struct server *s)
     case ROOM_NO_FLUSH:
         return "MISCONF the disk of this node does not take its state, memory is full of changes, "
                "not executed: look after the disk, or use another node";
+    case ROOM_BEHIND:
+        return SHARD_BEHIND_TEXT;
     case ROOM_NOW:
     case ROOM_LATER:
         break;

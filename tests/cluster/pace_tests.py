@@ -49,9 +49,19 @@ def a_node_with_a_backlog_tells_its_clients_so() -> None:
             try:
                 client.call("SCARD", "copy")
             except ReplyError as error:
-                refusals += str(error).startswith("CLUSTERDOWN this node is behind")
+                refusals += str(error).startswith("LOADING this node is behind")
             else:
                 raise AssertionError("a read waited for the backlog, after %d refusals" % refusals)
+        try:
+            client.call("SET", "refused", "v")
+        except ReplyError as error:
+            assert str(error).startswith("LOADING this node is behind"), error
+        assert node.info("raft")["raft_behind"] == "1" and node.info("persistence")["loading"] == "1"
+        assert "This node is behind the others" in node.call("RAFT", "DOCTOR").decode()
+        node.terminate()
+        node.start()
+        cluster.wait_ready(node)
+        assert node.call("EXISTS", "refused") == 0
 
 
 def the_leader_names_a_node_that_stays_late() -> None:

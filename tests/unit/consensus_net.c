@@ -710,6 +710,14 @@ void net_set_cache(struct net *n, size_t bytes) { n->cache_bytes = bytes; }
 bool net_is_up(const struct net *n, int slot) { return n->nodes[slot].up; }
 void net_cut(struct net *n, int from, int to, bool cut) { n->cut[from][to] = cut; }
 void net_stall(struct net *n, int slot, bool stalled) { n->nodes[slot].stalled = stalled; }
+void net_behind(struct net *n, int slot)
+{
+    const struct node *node = &n->nodes[slot];
+    const struct consensus_mail mail = {
+        .kind = MAIL_APPLIED, .index = node->told_index, .batch = node->told_settled, .ok = true};
+    assert_true(mailbox_send(node->inbox, &mail));
+}
+
 void net_lag(struct net *n, int slot, bool lags) { n->nodes[slot].lags = lags; }
 void net_slow(struct net *n, int slot, uint64_t us) { n->nodes[slot].slow_us = us; }
 void net_skew(struct net *n, int slot, int64_t ms) { n->nodes[slot].skew_ms = ms; }

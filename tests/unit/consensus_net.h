@@ -52,6 +52,7 @@ void net_set_disk(struct net *n, int slot, struct kv_mem_disk *disk);
 bool net_is_up(const struct net *n, int slot);
 void net_cut(struct net *n, int from, int to, bool cut); /* frames one way */
 void net_stall(struct net *n, int slot, bool stalled); /* its log writes take for ever */
+void net_behind(struct net *n, int slot);              /* its shard says that it is behind */
 void net_lag(struct net *n, int slot, bool lags);      /* its shard tells of nothing applied */
 void net_slow(struct net *n, int slot, uint64_t us);   /* each, after the one before it */
 #define NET_DISK_RESERVE (64 << 20)

@@ -358,6 +358,7 @@ void sw_receive(struct sw_world *w, uint32_t max)
             assert_true(mail.index <= w->commit);
             w->applied = mail.index;
             w->settled = mail.batch;
+            w->is_behind = mail.ok;
             break;
         case MAIL_DURABLE:
             assert_true(mail.index >= w->durable);
@@ -452,6 +453,7 @@ void sw_mail(struct sw_world *w, uint32_t max)
     if (w->status_due) {
         const struct shard_mail mail = {
             .kind = MAIL_STATUS,
+            .index = w->majority,
             .batch_max = w->batch_max,
             .term = w->term,
             .leader = w->leader,

@@ -57,7 +57,7 @@ struct sw_world {
     /* the fake */
     uint64_t term, leader;
     bool status_due;
-    uint64_t batch_max;
+    uint64_t batch_max, majority; /* the last: has applied so far, and the shard not */
     struct sw_entry *log; /* log[i] is entry i + 1 */
     uint64_t log_count, log_capacity, commit, mailed;
     struct consensus_mail batches[SW_BATCHES_MAX]; /* of this term, not yet taken */
@@ -67,6 +67,7 @@ struct sw_world {
     } reads[SW_READS_MAX];
     uint32_t read_count;
     uint64_t applied, settled, durable; /* as the shard told */
+    bool is_behind;                     /* the same */
     uint64_t batches_seen, last_number, last_count;
 
     struct buf relayed; /* what the host was told, as words */

@@ -471,6 +471,24 @@ static void a_leader_that_was_elected_with_a_backlog_hands_over(void **state)
     net_free(n);
 }
 
+static void a_leader_that_falls_behind_hands_over(void **state)
+{
+    (void)state;
+    struct net *n = net_new(14);
+    net_form(n, 3);
+    net_run(n, 10 * SECOND);
+    net_set_load(n, true, true);
+    net_lag(n, 0, true);
+    net_run(n, SECOND / 2);
+    assert_int_equal(net_leader(n), 0);
+    net_behind(n, 0);
+    net_run(n, SECOND / 2);
+    assert_true(net_leader(n) > 0);
+    net_lag(n, 0, false);
+    assert_settles(n);
+    net_free(n);
+}
+
 /* Each write is done within an election timeout, but many wait: the oldest is always older than
  * that. Its disk works, so it goes on leading. */
 static void a_leader_whose_writes_queue_up_goes_on_leading(void **state)
@@ -668,6 +686,7 @@ int main(void)
         cmocka_unit_test(any_node_tells_how_many_others_hold_an_entry),
         cmocka_unit_test(a_leader_with_a_dying_disk_hands_over),
         cmocka_unit_test(a_leader_that_was_elected_with_a_backlog_hands_over),
+        cmocka_unit_test(a_leader_that_falls_behind_hands_over),
         cmocka_unit_test(a_leader_whose_writes_queue_up_goes_on_leading),
         cmocka_unit_test(a_leader_whose_clock_is_wrong_hands_over),
         cmocka_unit_test(of_three_wrong_clocks_the_middle_one_leads),
