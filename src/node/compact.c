@@ -124,6 +124,19 @@ static void follow_tail(struct consensus *c, const struct raft_status *at)
         k->tail_bytes -= entry_bytes(c, k->tail_first++);
 }
 
+static void follow_backlog(struct consensus *c, const struct raft_status *at)
+{
+    struct compaction *k = &c->compaction;
+    if (c->applied_index >= k->backlog_last || k->backlog_after + 1 < at->first_index) {
+        k->backlog_after = k->backlog_last = c->applied_index;
+        k->backlog_bytes = 0;
+    }
+    while (k->backlog_after < c->applied_index)
+        k->backlog_bytes -= entry_bytes(c, ++k->backlog_after);
+    while (k->backlog_last < c->commit_index)
+        k->backlog_bytes += entry_bytes(c, ++k->backlog_last);
+}
+
 bool compact_is_too_much(const struct consensus *c, const struct raft_status *at, uint64_t bytes,
                          uint64_t least)
 {
@@ -188,6 +201,7 @@ void compact_tick(struct consensus *c)
     raft_status(c->raft, &at);
     look_for_rest(c);
     follow_tail(c, &at);
+    follow_backlog(c, &at);
     ask_for_flush(c, &at);
     if (k->reclaim_due && c->now_us >= k->reclaim_after_us)
         compact_reclaim(c);

@@ -14,7 +14,11 @@
  * of voters is at, or NONE when it has no room itself. What clients are refused by is the worse of
  * the two; a level that is known to be NONE takes no batch and no entries with data, so that no
  * write of the log ever meets a full disk: it would end the process (D16). A leader below its
- * reserve hands over to a voter above it. */
+ * reserve hands over to a voter above it.
+ *
+ * A follower that applies more slowly than others write would fill any disk with its log, and never
+ * get out: old entries give their space back only when the others are written anew (compact.c). So
+ * it takes no entries with data while there is no room above LOW for a copy of its backlog. */
 
 #include "node/consensus_internal.h"
 
@@ -27,6 +31,8 @@
 #define LOOK_US UINT64_C(100000)
 #define HAND_OVER_US UINT64_C(10000000) /* from one to the next */
 #define FLUSH_US UINT64_C(2000000)      /* the same */
+#define WARN_US UINT64_C(60000000)      /* the same */
+#define BACKLOG_SHARE 4 /* a backlog of this part of the reserve counts as none */
 #define NONE_SHARE 2 /* a level of NONE begins at this part of the reserve: the log's database
                       * still writes what it has in memory, 128 MiB at most */
 #define LAST_SHARE 8 /* what was under way when all stopped is taken down to here */
@@ -92,12 +98,23 @@ void space_heard(struct consensus *c, raft_node from, const struct wire_raft *ra
         c->space.leader = raft->space;
 }
 
+static bool backlog_is_too_large(const struct consensus *c)
+{
+    const uint64_t bytes = c->compaction.backlog_bytes;
+    return c->o.disk_reserve != 0 && bytes > c->o.disk_reserve / BACKLOG_SHARE &&
+           c->space.free_bytes < growth_limit(c) + bytes;
+}
+
+static bool is_full(const struct consensus *c)
+{
+    /* A leader that has stopped sends no more than was under way, and its NOOP behind that. */
+    return c->space.own == SPACE_NONE &&
+           (c->space.leader != SPACE_NONE || c->space.free_bytes < c->o.disk_reserve / LAST_SHARE);
+}
+
 bool space_refuses(const struct consensus *c, const struct raft_message *m)
 {
-    if (c->space.own != SPACE_NONE || m->type != RAFT_MSG_APPEND)
-        return false;
-    /* A leader that has stopped sends no more than was under way, and its NOOP behind that. */
-    if (c->space.leader == SPACE_NONE && c->space.free_bytes >= c->o.disk_reserve / LAST_SHARE)
+    if (m->type != RAFT_MSG_APPEND || (!is_full(c) && !backlog_is_too_large(c)))
         return false;
     for (uint32_t i = 0; i < m->entry_count; i++)
         if (m->entries[i].kind == RAFT_DATA)
@@ -196,6 +213,16 @@ static void flush_in_time(struct consensus *c)
     deliver_flush(c, c->applied_index);
 }
 
+static void warn_of_backlog(struct consensus *c)
+{
+    if (!backlog_is_too_large(c) || c->now_us < c->space.warn_us)
+        return;
+    c->space.warn_us = c->now_us + WARN_US;
+    log_warn("disk", "no room for more entries before those that it has are applied",
+             "unapplied_bytes=%" PRIu64 " free=%" PRIu64, c->compaction.backlog_bytes,
+             c->space.free_bytes);
+}
+
 void space_tick(struct consensus *c)
 {
     struct space *space = &c->space;
@@ -206,6 +233,7 @@ void space_tick(struct consensus *c)
     }
     if (c->o.disk_reserve != 0)
         flush_in_time(c);
+    warn_of_backlog(c);
     space->told = level_to_tell(c);
     const enum space_level level = MAX(space->own, is_leader(c) ? space->told : space->leader);
     if (level != space->level) {

@@ -1,7 +1,10 @@
 """pace_tests.py -- nodes that apply more slowly than others write (src/node/pace.h)."""
+import os
 import time
 
+import shim
 from avow import Client, Cluster, Node, ReplyError, patience
+from disk_tests import SmallDisk, needs_mounts
 
 
 def slow_down(cluster: Cluster, node: Node) -> None:
@@ -78,5 +81,25 @@ def the_leader_names_a_node_that_stays_late() -> None:
         node.kill()
 
 
+@needs_mounts
+def a_backlog_does_not_fill_the_disk() -> None:
+    """20 MB of data are written again and again, while the node's flushes stand still."""
+    cluster = Cluster(3, namespaces=False, steady_disk=True, options=["--disk-reserve", "64mb", "--log-keep", "4mb"])
+    node = cluster.nodes[1]
+    node.options = ["--cache-size", "4mb"]
+    with SmallDisk(node.home, 320) as disk, cluster:
+        flushes = shim.BadDisk(node)
+        cluster.form()
+        flushes.set(shim.HANG, shim.SYNC, "state")
+        client = Client(cluster.nodes[0].address)
+        for number in range(3500):
+            client.call("SET", number % 200, os.urandom(100000))
+        assert disk.free() > 64 << 20, node.log_tail()
+        assert "no room for more entries" in node.log_tail(1000)
+        flushes.heal()
+        cluster.wait_writable(patience(60))
+        cluster.check_equal()
+
+
 TESTS = [a_leader_writes_no_faster_than_its_followers_apply, a_node_with_a_backlog_tells_its_clients_so,
-         the_leader_names_a_node_that_stays_late]
+         the_leader_names_a_node_that_stays_late, a_backlog_does_not_fill_the_disk]
