@@ -172,9 +172,6 @@ static void check_lag(struct doctor *d)
             say(d, "give it as much processor, disk and cache-size as the others have",
                 "Node %llu has been late in applying the log for %llu s: its clients wait.",
                 U(d->status->members[i].node), U(d->status->members[i].late_ms / 1000));
-    if (d->s->status.is_behind)
-        say(d, "use another node; if it lasts, give this one as much processor, disk and "
-            "cache-size as the others have", "This node is behind the others, and answers LOADING.");
     if (raft->state_lost)
         say(d, "wait for the leader's snapshot; if it does not come, look at RAFT DOCTOR there",
             "The state of this node is gone. Its log is sound, so that it votes and acknowledges, "
@@ -182,7 +179,11 @@ static void check_lag(struct doctor *d)
     if (*d->status->snapshot_refused != '\0')
         say(d, "do what it says here; the leader tries again by itself",
             "This node could not take a snapshot: %s.", d->status->snapshot_refused);
-    if (d->s->status.applied_index + LAG_ENTRIES < raft->commit_index)
+    if (d->s->status.is_behind)
+        say(d, "use another node; if it lasts, give this one as much processor, disk and "
+            "cache-size as the others have",
+            "This node is behind the others, and answers LOADING.");
+    else if (d->s->status.applied_index + LAG_ENTRIES < raft->commit_index)
         say(d, "wait; if it does not shrink, look at processor and disk of this node",
             "This node has applied %llu entries less than are committed.",
             U(raft->commit_index - d->s->status.applied_index));

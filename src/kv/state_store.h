@@ -53,6 +53,7 @@ enum status state_store_install(struct state_store *store, struct error *e) MUST
  * next checkpoint. Replaces one of the same id. Safe beside a thread that ingests. */
 enum status state_store_checkpoint(struct state_store *store, uint64_t id, const char **path,
                                    struct error *e) MUST_CHECK;
+/* From any thread. */
 enum status state_store_drop_checkpoint(struct state_store *store, uint64_t id,
                                         struct error *e) MUST_CHECK;
 

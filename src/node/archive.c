@@ -9,6 +9,7 @@
 #include "base/panic.h"
 
 #define RETRY_US 1000000ull
+#define HANGS_US (10 * 1000000ull) /* a job that takes so long counts as failing */
 #define WARN_AGAIN_US (60 * 1000000ull)
 
 /* --- in the worker ---------------------------------------------------------------------------- */
@@ -46,7 +47,8 @@ static void submit(struct consensus *c, void (*work)(struct job *))
     a->job_runs = true;
     a->job_done = false;
     a->taken_bytes = c->compaction.log_bytes;
-    c->o.workers.submit(c->o.workers.context, WORKER_SNAPSHOT, &a->job);
+    a->job_us = c->now_us;
+    c->o.workers.submit(c->o.workers.context, WORKER_ARCHIVE, &a->job);
 }
 
 /* --- in the loop ------------------------------------------------------------------------------ */
@@ -91,7 +93,7 @@ static void tell_gap(const struct consensus *c)
               " dir=%s", c->archive.gap_first, c->archive.gap_last, c->archive.task.dir);
 }
 
-static void failed(struct consensus *c)
+static void failed(struct consensus *c, const char *why)
 {
     struct archive *a = &c->archive;
     a->due_us = c->now_us + RETRY_US;
@@ -101,7 +103,7 @@ static void failed(struct consensus *c)
         return;
     a->warned_us = c->now_us;
     log_error("consensus", "cannot archive the log", "error=\"%s\" archived=%" PRIu64 " dir=%s",
-              a->error.text, a->archived, c->o.archive_dir);
+              why, a->archived, c->o.archive_dir);
 }
 
 static void job_results(struct consensus *c)
@@ -112,7 +114,7 @@ static void job_results(struct consensus *c)
         look_at_names(a, &a->names);
     segment_names_clear(&a->names);
     if (a->status != STATUS_OK) {
-        failed(c);
+        failed(c, a->error.text);
         return;
     }
     a->failing_us = a->warned_us = 0;
@@ -136,7 +138,7 @@ static void look(struct consensus *c, const struct raft_status *at)
     char name[40];
     snprintf(name, sizeof(name), "node-%" PRIu64, c->identity.node_id);
     if (disk_join(a->task.dir, c->o.archive_dir, name, &a->error) != STATUS_OK) {
-        failed(c);
+        failed(c, a->error.text);
         return;
     }
     a->dir = c->o.archive_dir;
@@ -172,6 +174,8 @@ void archive_tick(struct consensus *c)
         return;
     if (a->job_done)
         job_results(c);
+    if (a->job_runs && c->now_us - a->job_us >= HANGS_US)
+        failed(c, "its disk does not answer");
     if (a->job_runs || snapshot_is_installing(c))
         return;
     const bool is_much = c->compaction.log_bytes - a->log_bytes >= SEGMENT_BYTES;

@@ -17,6 +17,7 @@
 struct archive {
     struct job job;
     bool job_runs, job_done;
+    uint64_t job_us;       /* when it was submitted */
     bool is_known;         /* what lies there was looked at */
     const char *dir;       /* in it node-<id>, where the task writes */
     struct segment_task task;

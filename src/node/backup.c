@@ -59,21 +59,20 @@ static void open_work(struct job *job)
 }
 
 /* What must be copied has to fit, and leave the node its reserve, should both use one disk. */
-static enum status check_room(struct backup *b)
+static void room_work(struct job *job)
 {
+    struct backup *b = of(job);
     uint64_t cost = b->reserve, free_bytes;
     char name[BACKUP_NAME_MAX + 1];
     for (uint32_t i = 0; i < b->files.count; i++) {
         snprintf(name, sizeof(name), "state/%s", b->files.files[i].name);
         cost += backup_cost(&b->writer, name, b->files.files[i].size);
     }
-    const enum status status =
-        disk_space(b->place.disk, b->writer.part, &free_bytes, &b->error);
-    if (status == STATUS_OK && free_bytes < cost)
-        return fail(&b->error, STATUS_NO_SPACE, "the disk of the backup has %" PRIu64 " bytes free,"
-                    " and %" PRIu64 " are needed, the reserve of this node among them", free_bytes,
-                    cost);
-    return status;
+    b->status = disk_space(b->place.disk, b->writer.part, &free_bytes, &b->error);
+    if (b->status == STATUS_OK && free_bytes < cost)
+        b->status = fail(&b->error, STATUS_NO_SPACE, "the disk of the backup has %" PRIu64 " bytes"
+                         " free, and %" PRIu64 " are needed, the reserve of this node among them",
+                         free_bytes, cost);
 }
 
 static void checkpoint_work(struct job *job)
@@ -91,8 +90,6 @@ static void checkpoint_work(struct job *job)
     if (b->status == STATUS_OK && b->about.index == 0)
         b->status = fail(&b->error, STATUS_INVALID, "nothing is committed here yet: there is"
                          " nothing to back up");
-    if (b->status == STATUS_OK)
-        b->status = check_room(b);
 }
 
 static void log_work(struct job *job)
@@ -176,7 +173,9 @@ static void submit(struct consensus *c, enum backup_step step, void (*work)(stru
     b->job = (struct job){work, job_ended};
     b->job_runs = true;
     b->job_done = false;
-    c->o.workers.submit(c->o.workers.context, WORKER_SNAPSHOT, &b->job);
+    /* The store makes one checkpoint at a time. */
+    const enum worker worker = step == BACKUP_CHECKPOINT ? WORKER_SNAPSHOT : WORKER_BACKUP;
+    c->o.workers.submit(c->o.workers.context, worker, &b->job);
 }
 
 /* --- its beginning and its end ---------------------------------------------------------------- */
@@ -264,10 +263,11 @@ static void begin_log(struct consensus *c)
 {
     struct backup *b = &c->backup;
     b->wait_us = c->now_us;
-    b->step = BACKUP_LOG;
+    b->log_bytes = c->compaction.log_bytes;
     b->log.next = b->about.index + 1;
     b->log.to = c->commit_index;
     b->log.clock_ms = b->about.clock_ms;
+    submit(c, BACKUP_LOG, room_work);
 }
 
 static void log_turn(struct consensus *c)
@@ -367,10 +367,13 @@ bool backup_gives_way(struct consensus *c)
     return false;
 }
 
-raft_index backup_pin(const struct consensus *c)
+raft_index backup_pin(const struct consensus *c, const struct raft_status *at)
 {
-    const enum backup_step step = c->backup.step;
-    return step == BACKUP_LOG ? c->backup.about.index : 0;
+    const struct backup *b = &c->backup;
+    const uint64_t appended = c->compaction.log_bytes - b->log_bytes;
+    if (b->step != BACKUP_LOG || compact_is_too_much(c, at, appended, 4 * SEGMENT_BYTES))
+        return 0;
+    return b->about.index;
 }
 
 void backup_close(struct consensus *c)

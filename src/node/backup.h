@@ -6,7 +6,7 @@
  *
  * The checkpoint is hard links; the log follows from its last entry to what was committed when it
  * was made, so the backup ends with everything that was acknowledged before it was asked for.
- * All disk work is the snapshot worker's, in small jobs, not more than backup-rate bytes a second.
+ * All disk work is a worker's, in small jobs, not more than backup-rate bytes a second.
  * An install of a snapshot ends a backup: the state it copies goes. */
 
 #ifndef NODE_BACKUP_H
@@ -65,6 +65,7 @@ struct backup {
     bool is_begun;
     struct segment_task log;
     uint64_t begun_us, wait_us; /* wait_us: since then for the log */
+    uint64_t log_bytes;         /* of the compaction, when BACKUP_LOG began */
     uint64_t budget, budget_us;
     uint64_t count;             /* made since the start */
     raft_index last_index;      /* of the newest */
@@ -76,8 +77,9 @@ void backup_admin(struct consensus *c, struct admin *admin); /* takes it, answer
 void backup_turn(struct consensus *c);
 /* A snapshot is to be installed: calls the backup off. true: none is under way any more. */
 bool backup_gives_way(struct consensus *c);
-/* The log may not be cut behind this index; 0 = it may. */
-raft_index backup_pin(const struct consensus *c);
+/* The log may not be cut behind this index; 0 = it may. A backup that would keep more of it than
+ * an archive may, as when its disk hangs, loses its entries and fails. */
+raft_index backup_pin(const struct consensus *c, const struct raft_status *at);
 void backup_close(struct consensus *c);
 
 #endif

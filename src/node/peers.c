@@ -174,7 +174,7 @@ struct fetch *fetch_start(struct consensus *c, raft_node peer, const struct log_
     f->range = *range;
     f->job = (struct job){fetch_work, fetch_done};
     queue_push_back(&c->fetches, &f->node);
-    c->o.workers.submit(c->o.workers.context, WORKER_SNAPSHOT, &f->job);
+    c->o.workers.submit(c->o.workers.context, WORKER_LOG, &f->job);
     return f;
 }
 

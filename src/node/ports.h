@@ -115,6 +115,9 @@ struct sight_port {
 enum worker {
     WORKER_FLUSH,
     WORKER_SNAPSHOT,
+    WORKER_LOG, /* reads old entries: commits and apply may wait for it, so it does nothing else */
+    WORKER_BACKUP,  /* these two write to other disks than the node's, */
+    WORKER_ARCHIVE, /* which may hang for hours */
     WORKER_LOOK, /* short, and waits for nobody: how much room the disk has */
     WORKER_REST, /* when a node has nothing else to do */
     WORKER_PURGE, /* reads the rows of what was deleted; nobody waits for it */

@@ -28,6 +28,9 @@ static const struct {
 } kinds[WORKERS] = {
     [WORKER_FLUSH] = {.name = "flush", .threads = 1},
     [WORKER_SNAPSHOT] = {.name = "snapshot", .threads = 1},
+    [WORKER_LOG] = {.name = "old-log", .threads = 1},
+    [WORKER_BACKUP] = {.name = "backup", .threads = 1},
+    [WORKER_ARCHIVE] = {.name = "archive", .threads = 1},
     [WORKER_LOOK] = {.name = "look", .threads = 1},
     [WORKER_REST] = {.name = "rest", .threads = 1},
     [WORKER_PURGE] = {.name = "purge", .threads = 1, .is_patient = true},

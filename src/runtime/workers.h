@@ -1,8 +1,8 @@
 /* workers.h -- the threads for slow work: flush (sorts and ingests rows), snapshot (checkpoints,
- * old log entries), look (free space), rest (what waits until a node has nothing else to do), purge
- * (reads what was deleted). Each runs its jobs one after the other, but for long (long reads), read
- * and entry (rows of the state, for reads and for apply), which have several threads. done() runs
- * in the loop that submitted.
+ * the log's space), old-log (entries that memory lacks), backup, archive, look (free space), rest
+ * (what waits until a node has nothing else to do), purge (reads what was deleted). Each runs its
+ * jobs one after the other, but for long (long reads), read and entry (rows of the state, for reads
+ * and for apply), which have several threads. done() runs in the loop that submitted.
  *
  *   one struct workers, their threads; one struct workers_client for each loop:
  *

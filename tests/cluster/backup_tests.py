@@ -1,4 +1,5 @@
 """backup_tests.py -- docs/BACKUP.md's runbooks for backups: made, restored, restored to a point in time."""
+import contextlib
 import os
 import re
 import shutil
@@ -6,6 +7,7 @@ import subprocess
 import threading
 import time
 
+import shim
 from avow import Client, Cluster, ReplyError, patience
 from disk_tests import SmallDisk, needs_mounts
 
@@ -404,6 +406,42 @@ def an_archive_that_cannot_be_written_is_told():
         assert lacks in node.call("RAFT", "DOCTOR"), node.call("RAFT", "DOCTOR")
 
 
+def a_disk_for_backups_that_hangs_holds_up_nothing_else():
+    """The log is cut, and a node that was away gets its snapshot, while a backup and the archive wait."""
+    with Cluster(3, namespaces=False, steady_disk=True, options=["--log-keep", "1mb", "--flush-log-bytes", "8mb"]) as cluster:
+        leader, away = cluster.nodes[:2]
+        far = os.path.join(cluster.directory, "far")
+        os.mkdir(far)
+        leader.options = ["--archive-dir", far + "/archive", "--archive-interval", "1"]
+        disk = shim.BadDisk(leader, directory=far)
+        cluster.form()
+        away.kill()
+        writer = Writer(leader)
+        disk.set(shim.HANG, shim.WRITE)
+        asking = Client(leader.address)
+        asking.send("RAFT", "BACKUP", far + "/backups")
+        end = time.monotonic() + patience(60)
+        while b"has not been archived" not in leader.call("RAFT", "DOCTOR"):
+            assert time.monotonic() < end, leader.call("RAFT", "DOCTOR")
+            time.sleep(0.1)
+        writer.stop()
+        missed = int(leader.info("raft")["raft_commit_index"])
+        while int(leader.info("raft")["raft_log_first_index"]) <= missed:
+            assert time.monotonic() < end, "the log is not cut"
+            leader.call("SET", "large", "v" * 1000000)
+            time.sleep(0.01)
+        away.start()
+        cluster.wait_ready(away)
+        assert away.info("raft")["raft_snapshots_installed"] == "1"
+        disk.heal()
+        with contextlib.suppress(ReplyError):  # the entries that it still lacked are gone
+            assert asking.receive().startswith(b"OK ")
+        backup(leader, far + "/backups")
+        check("verify", far + "/backups")
+        archived(leader, int(leader.info("raft")["raft_commit_index"]))
+        cluster.check_equal()
+
+
 TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_backups_and_restores,
          a_snapshot_calls_a_backup_off, any_point_is_restored,
-         an_archive_that_cannot_be_written_is_told]
+         an_archive_that_cannot_be_written_is_told, a_disk_for_backups_that_hangs_holds_up_nothing_else]

@@ -13,12 +13,13 @@ UNDO = struct.Struct("<QQQ")
 
 
 class BadDisk:
-    """The disk of a node that is not running: from its next start on. power_loss: unsynced writes can be undone."""
+    """The disk of a node that is not running: from its next start on. power_loss: unsynced writes can be undone.
+    directory: another one than the node's own."""
 
-    def __init__(self, node, power_loss=False):
+    def __init__(self, node, power_loss=False, directory=None):
         if not os.path.exists(SHIM):
             raise Skipped("%s is not built" % SHIM)
-        self.home, beside = node.home, node.home + "-disk"
+        self.home, beside = directory or node.home, node.home + "-disk"
         self.undo = os.path.join(beside, "undo")
         os.makedirs(self.undo)
         control = os.path.join(beside, "control")
@@ -26,7 +27,7 @@ class BadDisk:
             f.write(bytes(CONTROL.size))
             f.flush()
             self.control = mmap.mmap(f.fileno(), CONTROL.size)
-        node.wrapper = ["env", "LD_PRELOAD=" + SHIM, "SHIM_DISK_DIR=" + node.home, "SHIM_DISK_CONTROL=" + control]
+        node.wrapper = ["env", "LD_PRELOAD=" + SHIM, "SHIM_DISK_DIR=" + self.home, "SHIM_DISK_CONTROL=" + control]
         # ASan wants to be loaded first; the shim passes all calls on to it.
         node.wrapper.append("ASAN_OPTIONS=verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", ""))
         if power_loss:
