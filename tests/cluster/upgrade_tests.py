@@ -64,7 +64,7 @@ def check_mixed(cluster, new_nodes):
         if OLD_LEVEL == 1:
             assert "when all members run the newer version" in refused(node, "DEBUG", "LEVEL", "levelled")
     leader = cluster.leader()
-    if leader in new_nodes:
+    if leader in new_nodes and OLD_LEVEL < NEWEST:  # builds of one level do not know that they differ
         end = time.monotonic() + 10
         while "Versions are mixed: the feature level stays %d" % OLD_LEVEL not in doctor(leader):
             assert time.monotonic() < end, doctor(leader)
