@@ -192,10 +192,9 @@ void archive_tick(struct consensus *c)
 raft_index archive_limit(struct consensus *c, const struct raft_status *at)
 {
     const struct archive *a = &c->archive;
-    const uint64_t behind = c->compaction.log_bytes - a->log_bytes;
     if (!is_on(c))
         return UINT64_MAX;
-    if (compact_is_too_much(c, at, behind, 4 * SEGMENT_BYTES))
+    if (segments_pin_too_much(c, at, a->log_bytes))
         return UINT64_MAX; /* the next archive_more() counts the gap */
     return a->is_known ? a->archived : 0;
 }

@@ -367,12 +367,17 @@ bool backup_gives_way(struct consensus *c)
     return false;
 }
 
-raft_index backup_pin(const struct consensus *c, const struct raft_status *at)
+bool segments_pin_too_much(const struct consensus *c, const struct raft_status *at,
+                           uint64_t log_bytes)
+{
+    return compact_is_too_much(c, at, c->compaction.log_bytes - log_bytes, 4 * SEGMENT_BYTES);
+}
+
+raft_index backup_limit(const struct consensus *c, const struct raft_status *at)
 {
     const struct backup *b = &c->backup;
-    const uint64_t appended = c->compaction.log_bytes - b->log_bytes;
-    if (b->step != BACKUP_LOG || compact_is_too_much(c, at, appended, 4 * SEGMENT_BYTES))
-        return 0;
+    if (b->step != BACKUP_LOG || segments_pin_too_much(c, at, b->log_bytes))
+        return UINT64_MAX;
     return b->about.index;
 }
 

@@ -77,9 +77,13 @@ void backup_admin(struct consensus *c, struct admin *admin); /* takes it, answer
 void backup_turn(struct consensus *c);
 /* A snapshot is to be installed: calls the backup off. true: none is under way any more. */
 bool backup_gives_way(struct consensus *c);
-/* The log may not be cut behind this index; 0 = it may. A backup that would keep more of it than
- * an archive may, as when its disk hangs, loses its entries and fails. */
-raft_index backup_pin(const struct consensus *c, const struct raft_status *at);
+/* Whether more was appended than the log keeps for a backup or the archive, since
+ * compaction.log_bytes was log_bytes. */
+bool segments_pin_too_much(const struct consensus *c, const struct raft_status *at,
+                           uint64_t log_bytes);
+/* The log may be cut up to here. A backup that pins too much, as when its disk hangs, loses its
+ * entries and fails. */
+raft_index backup_limit(const struct consensus *c, const struct raft_status *at);
 void backup_close(struct consensus *c);
 
 #endif

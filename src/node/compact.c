@@ -174,8 +174,7 @@ static void cut(struct consensus *c, const struct raft_status *at)
     if (pin != 0)
         to = MIN(to, pin);
     to = MIN(to, archive_limit(c, at));
-    if (backup_pin(c, at) != 0)
-        to = MIN(to, backup_pin(c, at));
+    to = MIN(to, backup_limit(c, at));
     struct raft_entry last;
     if (to < at->first_index || !raft_entry_at(c->raft, to, &last))
         return;
