@@ -24,6 +24,10 @@
 #define BATCHES_MAX 16 /* without a reply */
 #define ACK_US 1000000
 #define SILENCE_US 60000000 /* a source sends PING every ten seconds */
+#define SPOOL_RESERVES 4 /* times disk-reserve stay free: the node refuses writes below 2 or 3 */
+
+/* What the node says first. */
+enum { TOLD_ID = PARENT_TLS_WORDS, TOLD_DIR, TOLD_DISK_RESERVE, TOLD_COUNT };
 
 struct follower {
     redisContext *leader, *source;
@@ -243,15 +247,15 @@ static bool copy_all(struct follower *f)
 
 static bool has_more(struct follower *f, int timeout_ms)
 {
-    struct pollfd p[] = {{.fd = f->source->fd, .events = POLLIN}, {.fd = PARENT_FD}};
+    struct pollfd p[] = {{.fd = f->in.fd, .events = POLLIN}, {.fd = PARENT_FD}};
     return f->in.ahead.size > 0 || (poll(p, 2, timeout_ms) > 0 && p[0].revents != 0);
 }
 
 /* What is in the log of a majority is safe. */
-static bool acknowledge(struct follower *f)
+static void acknowledge(struct follower *f)
 {
     f->acked_us = clock_boot_us();
-    return psync_acknowledge(f->source, f->safe, &f->e);
+    psync_acknowledge(f->source, f->safe);
 }
 
 /* Nothing is there to be read: all that came is made safe, but for half a transaction. */
@@ -273,8 +277,8 @@ static bool follow(struct follower *f)
     bool right = true, in_multi = false;
     f->heard_us = clock_boot_us();
     while (right) {
-        if (clock_boot_us() - f->acked_us > ACK_US && !acknowledge(f))
-            break;
+        if (clock_boot_us() - f->acked_us > ACK_US)
+            acknowledge(f);
         if (!has_more(f, 0)) {
             right = rest(f, in_multi);
             continue;
@@ -291,8 +295,10 @@ static bool follow(struct follower *f)
         in_multi = strcmp(name, "multi") == 0 || (in_multi && strcmp(name, "exec") != 0);
         if (f->batch.size >= (in_multi ? BATCH_SIZE_MAX : BATCH_SIZE))
             right = flush_batch(f);
-        if (right && strcmp(name, "replconf") == 0) /* GETACK */
-            right = flush_batch(f) && drain(f, 0) && acknowledge(f);
+        if (right && strcmp(name, "replconf") == 0) { /* GETACK */
+            right = flush_batch(f) && drain(f, 0);
+            acknowledge(f);
+        }
     }
     buf_clear(&raw);
     return right;
@@ -304,11 +310,16 @@ static bool run(struct follower *f)
 {
     if (!take_over(f))
         return false;
-    const char *id = f->phase == FOLLOW_STREAMS ? f->id : "";
+    redisReply *const *told = f->told->element;
+    const struct psync_question question = {
+        .id = f->phase == FOLLOW_STREAMS ? f->id : "",
+        .offset = f->sent,
+        .spool_dir = told[TOLD_DIR]->str,
+        .spool_reserve = SPOOL_RESERVES * strtoull(told[TOLD_DISK_RESERVE]->str, NULL, 10)};
     f->source = address_connect(&f->address, &f->e);
-    if (f->source == NULL || !psync_ask(f->source, id, f->sent, &f->in, &f->answer, &f->e))
+    if (f->source == NULL || !psync_ask(f->source, &question, &f->in, &f->answer, &f->e))
         return false;
-    if (strcmp(f->answer.id, f->told->element[PARENT_TLS_WORDS]->str) == 0)
+    if (strcmp(f->answer.id, told[TOLD_ID]->str) == 0)
         return stop(f, "%s", "the source is a node of this very cluster");
     if (f->answer.is_full ? !copy_all(f) : !place(f, FOLLOW_STREAMS, f->answer.id, f->sent))
         return false;
@@ -337,7 +348,7 @@ int follower_main(void)
 {
     struct follower *f = calloc(1, sizeof(*f));
     f->leader = parent_connect();
-    f->told = f->leader == NULL ? NULL : parent_listen(f->leader, PARENT_TLS_WORDS + 1);
+    f->told = f->leader == NULL ? NULL : parent_listen(f->leader, TOLD_COUNT);
     if (f->told == NULL)
         return 1;
     parent_take_tls(f->told, &f->tls);

@@ -54,6 +54,11 @@ void input_close(struct input *in)
     buf_clear(&in->ahead);
 }
 
+static bool fail_early(struct input *in, const char *what)
+{
+    return input_fail(in, "%s", in->cause != NULL ? in->cause : what);
+}
+
 /* Reads more, at least one byte. False: the end, or an error, which is noted. */
 static bool fill(struct input *in)
 {
@@ -92,7 +97,7 @@ bool input_read(struct input *in, size_t size, struct bytes *bytes)
 {
     while (in->ahead.size < size)
         if (!fill(in))
-            return input_fail(in, "ends in the middle");
+            return fail_early(in, "ends in the middle");
     *bytes = bytes_of(buf_data(&in->ahead), size);
     consume(in, size);
     return true;
@@ -102,7 +107,7 @@ bool input_skip(struct input *in, uint64_t size)
 {
     while (size > 0) {
         if (in->ahead.size == 0 && !fill(in))
-            return input_fail(in, "ends in the middle");
+            return fail_early(in, "ends in the middle");
         const size_t part = (size_t)MIN(size, in->ahead.size);
         consume(in, part);
         size -= part;
@@ -129,7 +134,7 @@ bool input_line(struct input *in, struct bytes *line)
         if (fill(in))
             continue;
         if (in->ahead.size == 0 || in->error.status != STATUS_OK)
-            return input_fail(in, "ends where a line should be");
+            return fail_early(in, "ends where a line should be");
         break;
     }
     const size_t size = end == NULL ? in->ahead.size : (size_t)(end - buf_data(&in->ahead));

@@ -10,6 +10,7 @@
 struct input {
     int fd;
     const char *name;  /* for messages; borrowed */
+    const char *cause; /* of an early end, for messages; may be NULL */
     struct buf ahead;  /* read, not consumed yet */
     uint64_t position; /* bytes consumed since the begin */
     uint64_t size;     /* of a file; 0: unknown */

@@ -3,7 +3,7 @@ noinst_LIBRARIES += libimport.a
 libimport_a_CFLAGS = $(AM_CFLAGS) $(HIREDIS_CFLAGS)
 libimport_a_SOURCES = %D%/address.c %D%/address.h %D%/commands.c %D%/commands.h %D%/follower.c \
 	%D%/follower.h %D%/input.c %D%/input.h %D%/mover.c %D%/mover.h %D%/parent.c %D%/parent.h %D%/psync.c %D%/psync.h %D%/rdb_file.c %D%/rdb_file.h \
-	%D%/tunnel.c %D%/tunnel.h
+	%D%/sidecar.c %D%/sidecar.h %D%/spool.c %D%/spool.h %D%/tunnel.c %D%/tunnel.h
 
 bin_PROGRAMS += avow-import
 avow_import_SOURCES = %D%/main.c %D%/digest.c %D%/digest.h %D%/progress.c %D%/progress.h \
@@ -13,3 +13,8 @@ avow_import_CFLAGS = $(AM_CFLAGS) $(HIREDIS_CFLAGS)
 avow_import_LDADD = libimport.a libcommand.a libkeyspace.a libresp.a libkv.a libbase.a \
 	$(HIREDIS_LIBS) $(ROCKSDB_LIBS) $(OPENSSL_LIBS) $(JEMALLOC_LIBS) -lm
 EXTRA_DIST += %D%/README.md
+
+check_PROGRAMS += tests/unit/test_spool
+tests_unit_test_spool_SOURCES = tests/unit/test_spool.c
+tests_unit_test_spool_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_spool_LDADD = libimport.a libbase.a $(CMOCKA_LIBS)

@@ -9,6 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "import/spool.h"
+
 static bool stop(struct error *e, const char *format, const char *detail)
 {
     if (e->status == STATUS_OK)
@@ -29,10 +31,11 @@ static bool send_words(const redisContext *c, const char *const *words, size_t c
 }
 
 /* A source that does not know an option goes on without it. */
-static bool introduce(redisContext *c, struct error *e)
+static bool introduce(redisContext *c, bool wants_stream, struct error *e)
 {
-    static const char *const words[] = {"PING", "REPLCONF capa eof capa psync2"};
-    for (size_t i = 0; i < ARRAY_COUNT(words); i++) {
+    static const char *const words[] = {"PING", "REPLCONF capa eof capa psync2",
+                                        "REPLCONF rdb-only 1"};
+    for (size_t i = 0; i < ARRAY_COUNT(words) - wants_stream; i++) {
         redisReply *reply = redisCommand(c, words[i]);
         const bool is_gone = reply == NULL;
         freeReplyObject(reply);
@@ -67,17 +70,9 @@ static bool read_size(struct input *in, struct psync *p, struct error *e)
     return true;
 }
 
-bool psync_ask(redisContext *c, const char *id, uint64_t offset, struct input *in,
-               struct psync *answer, struct error *e)
+static bool read_answer(struct input *in, const char *id, struct psync *answer, struct error *e)
 {
-    char line[256], next[24] = "-1";
-    if (*id != '\0')
-        snprintf(next, sizeof(next), "%" PRIu64, offset + 1);
-    const char *const question[] = {"PSYNC", *id == '\0' ? "?" : id, next};
-    *answer = (struct psync){.offset = offset};
-    if (!introduce(c, e) || !send_words(c, question, ARRAY_COUNT(question), e))
-        return false;
-    input_attach(in, c->fd, "the source");
+    char line[256];
     if (!next_line(in, line, sizeof(line)))
         return false;
     if (strncmp(line, "+CONTINUE", 9) == 0) {
@@ -91,6 +86,35 @@ bool psync_ask(redisContext *c, const char *id, uint64_t offset, struct input *i
                            : stop(e, "the source does not copy to replicas: %s", line);
 }
 
+/* An ACK keeps the source from its repl-timeout, and lets it begin the stream behind an RDB with a
+ * mark. One of 0 promises nothing. */
+static bool spool(const struct psync_question *q, struct input *in, struct error *e)
+{
+    const struct spool_options options = {q->spool_dir, q->spool_reserve,
+                                          BYTES("*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$1\r\n0\r\n")};
+    const int fd = in->fd;
+    const enum status status = spool_open(&options, fd, &in->fd, e);
+    close(fd);
+    return status == STATUS_OK;
+}
+
+bool psync_ask(redisContext *c, const struct psync_question *q, struct input *in,
+               struct psync *answer, struct error *e)
+{
+    char next[24] = "-1";
+    if (*q->id != '\0')
+        snprintf(next, sizeof(next), "%" PRIu64, q->offset + 1);
+    const char *const words[] = {"PSYNC", *q->id == '\0' ? "?" : q->id, next};
+    *answer = (struct psync){.offset = q->offset};
+    input_attach(in, dup(c->fd), "the source");
+    in->cause = "the connection has ended (its log may name a limit: client-output-buffer-limit "
+                "replica, or repl-timeout)";
+    if (in->fd < 0)
+        return stop(e, "dup: %s", strerror(errno));
+    return introduce(c, q->spool_dir != NULL, e) && send_words(c, words, ARRAY_COUNT(words), e) &&
+           read_answer(in, q->id, answer, e) && (q->spool_dir == NULL || spool(q, in, e));
+}
+
 bool psync_read_rdb(struct input *in, const struct psync *p, const struct rdb_visitor *visitor)
 {
     struct bytes mark;
@@ -102,10 +126,11 @@ bool psync_read_rdb(struct input *in, const struct psync *p, const struct rdb_vi
              input_fail(in, "the RDB does not end where it should")));
 }
 
-bool psync_acknowledge(const redisContext *c, uint64_t offset, struct error *e)
+void psync_acknowledge(const redisContext *c, uint64_t offset)
 {
+    struct error unheard = {0};
     char number[24];
     snprintf(number, sizeof(number), "%" PRIu64, offset);
     const char *const words[] = {"REPLCONF", "ACK", number};
-    return send_words(c, words, ARRAY_COUNT(words), e);
+    send_words(c, words, ARRAY_COUNT(words), &unheard);
 }

@@ -22,12 +22,19 @@ struct psync {
     char mark[PSYNC_MARK_SIZE + 1]; /* empty: the size was told */
 };
 
-/* Asks for what follows byte offset of the stream id ("": for all), and reads the answer up to
- * where the RDB or the stream begins in *in. The reader of c is not used any more. */
-bool psync_ask(struct redisContext *c, const char *id, uint64_t offset, struct input *in,
+struct psync_question {
+    const char *id;  /* of the stream; "": all is asked for */
+    uint64_t offset; /* what follows this byte */
+    const char *spool_dir;  /* as in spool.h; NULL: the RDB alone is wanted */
+    uint64_t spool_reserve;
+};
+
+/* Reads the answer up to where the RDB or the stream begins in *in. In any case *in is
+ * to be closed. The reader of c is not used any more. */
+bool psync_ask(struct redisContext *c, const struct psync_question *question, struct input *in,
                struct psync *answer, struct error *e);
 bool psync_read_rdb(struct input *in, const struct psync *p, const struct rdb_visitor *visitor);
-/* Tells the source what is safe here. */
-bool psync_acknowledge(const struct redisContext *c, uint64_t offset, struct error *e);
+/* Tells the source what is safe here. If that is gone, the input ends, behind what is spooled. */
+void psync_acknowledge(const struct redisContext *c, uint64_t offset);
 
 #endif

@@ -16,6 +16,7 @@
 
 #define ACK_US 1000000
 #define SCAN_COUNT 1000
+#define SPOOL_RESERVE (UINT64_C(1) << 30) /* a node may have its data on that disk */
 
 static volatile sig_atomic_t is_asked_to_end;
 
@@ -66,12 +67,12 @@ static uint64_t applied(const struct replica *r)
     return r->answer.offset + r->in.position - r->stream;
 }
 
-static bool acknowledge(struct replica *r)
+static void acknowledge(struct replica *r)
 {
     if (clock_boot_us() - r->acked_us < ACK_US)
-        return true;
+        return;
     r->acked_us = clock_boot_us();
-    return psync_acknowledge(r->c, applied(r), r->e);
+    psync_acknowledge(r->c, applied(r));
 }
 
 static bool source_offset(struct replica *r, uint64_t *offset)
@@ -88,7 +89,7 @@ static bool source_offset(struct replica *r, uint64_t *offset)
 /* Waits for bytes, a second at the most. */
 static bool is_quiet(const struct replica *r)
 {
-    struct pollfd p = {.fd = r->c->fd, .events = POLLIN};
+    struct pollfd p = {.fd = r->in.fd, .events = POLLIN};
     return r->in.ahead.size == 0 && poll(&p, 1, 1000) <= 0;
 }
 
@@ -101,8 +102,8 @@ static bool follow(struct replica *r)
     bool right = true;
     fprintf(stderr, "the copy is complete; following what is written (end with Ctrl-C)\n");
     while (right && (end == UINT64_MAX || applied(r) < end)) {
-        right = acknowledge(r);
-        if (right && is_asked_to_end && end == UINT64_MAX)
+        acknowledge(r);
+        if (is_asked_to_end && end == UINT64_MAX)
             right = source_offset(r, &end);
         if (right && !is_quiet(r))
             right = command_next(&r->in, &raw, name) && command_forward(r->target, &raw, name);
@@ -212,9 +213,18 @@ static bool scan_all(struct replica *r)
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
+/* Not /tmp, which is often memory. */
+static const char *spool_dir(void)
+{
+    const char *dir = getenv("TMPDIR");
+    return dir != NULL && *dir != '\0' ? dir : "/var/tmp";
+}
+
 static bool run(struct replica *r)
 {
-    if (!r->o->scan && psync_ask(r->c, "", 0, &r->in, &r->answer, r->e))
+    const struct psync_question question = {
+        .id = "", .spool_dir = r->o->follow ? spool_dir() : NULL, .spool_reserve = SPOOL_RESERVE};
+    if (!r->o->scan && psync_ask(r->c, &question, &r->in, &r->answer, r->e))
         return copy_all(r) && (!r->o->follow || follow(r));
     const bool refused = r->answer.is_refused;
     if (!r->o->scan && !refused)
@@ -234,7 +244,7 @@ static bool run(struct replica *r)
 bool source_server(const struct server_options *options, struct target *target,
                    struct progress *progress, struct error *e)
 {
-    struct replica r = {.o = options, .target = target, .progress = progress, .e = e};
+    struct replica r = {.o = options, .target = target, .progress = progress, .e = e, .in.fd = -1};
     const struct sigaction action = {.sa_handler = on_signal};
     r.c = address_connect(&options->address, e);
     r.asker = r.c == NULL ? NULL : address_connect(&options->address, e);
@@ -247,6 +257,6 @@ bool source_server(const struct server_options *options, struct target *target,
         *e = r.in.error.status != STATUS_OK ? r.in.error : *target_error(target);
     redisFree(r.c);
     redisFree(r.asker);
-    buf_clear(&r.in.ahead);
+    input_close(&r.in);
     return right;
 }

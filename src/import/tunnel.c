@@ -1,4 +1,3 @@
-#define _GNU_SOURCE /* close_range */
 #include "import/tunnel.h"
 
 #include <arpa/inet.h>
@@ -8,12 +7,11 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <poll.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
+#include "import/sidecar.h"
 
 #define BUFFER_SIZE 65536
 
@@ -24,13 +22,6 @@ struct way {
     size_t begin, end; /* what waits to go on */
     bool has_ended;    /* nothing more comes */
 };
-
-/* What a call of read() or write() did; *is_over: the connection is gone. */
-static size_t moved(ssize_t done, bool *is_over)
-{
-    *is_over |= done == 0 || (done < 0 && errno != EAGAIN && errno != EINTR);
-    return done > 0 ? (size_t)done : 0;
-}
 
 static size_t moved_tls(SSL *tls, int done, bool *is_over)
 {
@@ -45,7 +36,7 @@ static bool pass_on(struct way *up, struct way *down, int local, SSL *tls)
     size_t size = 0;
     if (up->begin == up->end && !up->has_ended) {
         up->begin = 0;
-        size += up->end = moved(read(local, up->data, BUFFER_SIZE), &up->has_ended);
+        size += up->end = sidecar_moved(read(local, up->data, BUFFER_SIZE), &up->has_ended);
     }
     ERR_clear_error();
     if (up->begin < up->end) {
@@ -61,7 +52,7 @@ static bool pass_on(struct way *up, struct way *down, int local, SSL *tls)
                                       &down->has_ended);
     }
     if (down->begin < down->end) {
-        const size_t done = moved(
+        const size_t done = sidecar_moved(
             send(local, down->data + down->begin, down->end - down->begin, MSG_NOSIGNAL),
             &up->has_ended);
         down->begin += done;
@@ -71,9 +62,11 @@ static bool pass_on(struct way *up, struct way *down, int local, SSL *tls)
 }
 
 /* Until either end is gone, and what it said before has gone on. */
-static void relay(int local, int remote, SSL *tls)
+static void relay(int local, int remote, void *tls)
 {
     static struct way up, down;
+    fcntl(local, F_SETFL, O_NONBLOCK);
+    fcntl(remote, F_SETFL, O_NONBLOCK);
     for (;;) {
         if (pass_on(&up, &down, local, tls))
             continue;
@@ -88,25 +81,6 @@ static void relay(int local, int remote, SSL *tls)
             break;
     }
     SSL_shutdown(tls);
-}
-
-/* Ctrl-C is for avow-import, which has something to finish then. */
-static _Noreturn void be_tunnel(int local, int remote, SSL *tls)
-{
-    const unsigned low = (unsigned)MIN(local, remote), high = (unsigned)MAX(local, remote);
-    signal(SIGINT, SIG_IGN);
-    signal(SIGTERM, SIG_IGN);
-    signal(SIGPIPE, SIG_IGN);
-    /* The ends of other tunnels, too: they would never see avow-import go. */
-    if (low > 3)
-        close_range(3, low - 1, 0);
-    if (high > low + 1)
-        close_range(low + 1, high - 1, 0);
-    close_range(high + 1, ~0U, 0);
-    fcntl(local, F_SETFL, O_NONBLOCK);
-    fcntl(remote, F_SETFL, O_NONBLOCK);
-    relay(local, remote, tls);
-    _exit(0);
 }
 
 /* --- the handshake ---------------------------------------------------------------------------- */
@@ -173,7 +147,7 @@ static enum status shake_hands(SSL *tls, const struct tunnel_options *o, const c
 enum status tunnel_open(const struct tunnel_options *options, const char *host, int fd, int *end,
                         struct error *e)
 {
-    int pair[2] = {-1, -1};
+    *end = -1;
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     SSL *tls = NULL;
     enum status status = context == NULL ? fail(e, STATUS_IO, "OpenSSL: %s", reason())
@@ -185,21 +159,10 @@ enum status tunnel_open(const struct tunnel_options *options, const char *host, 
         status = tls == NULL ? fail(e, STATUS_IO, "OpenSSL: %s", reason())
                              : shake_hands(tls, options, host, fd, e);
     }
-    if (status == STATUS_OK && socketpair(AF_UNIX, SOCK_STREAM, 0, pair) != 0)
-        status = fail(e, STATUS_IO, "socketpair: %s", strerror(errno));
-    signal(SIGCHLD, SIG_IGN); /* nobody waits for tunnels */
-    const pid_t child = status == STATUS_OK ? fork() : 1;
-    if (child == 0)
-        be_tunnel(pair[1], fd, tls);
-    if (child < 0)
-        status = fail(e, STATUS_IO, "fork: %s", strerror(errno));
+    if (status == STATUS_OK)
+        status = sidecar_start(fd, relay, tls, end, e);
     close(fd);
-    if (pair[1] >= 0)
-        close(pair[1]);
-    if (status != STATUS_OK && pair[0] >= 0)
-        close(pair[0]);
     SSL_free(tls); /* says nothing on the connection, which is the child's */
     SSL_CTX_free(context);
-    *end = pair[0];
     return status;
 }

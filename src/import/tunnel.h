@@ -1,5 +1,5 @@
-/* tunnel.h -- TLS for hiredis, which has none in each distribution: a process beside this one
- * passes on what goes through a socket.
+/* tunnel.h -- TLS for hiredis, which has none in each distribution: a sidecar (sidecar.h) passes on
+ * what goes through a socket.
  *
  *   avow-import -- socket pair -- tunnel -- TLS -- server */
 

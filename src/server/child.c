@@ -47,9 +47,17 @@ static struct conn *cannot(const char *task, int error)
     return NULL;
 }
 
+/* The first process of a container inherits the sidecars (import/sidecar.h) of children that ended. */
+static void reap_orphans(void)
+{
+    while (getpid() == 1 && waitpid(-1, NULL, WNOHANG) > 0)
+        continue;
+}
+
 struct conn *child_start(struct server *s, struct child *c, char *argument, const char *task)
 {
     int pair[2];
+    reap_orphans();
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         return cannot(task, errno);
     int error = fcntl(pair[0], F_SETFL, O_NONBLOCK) == 0 ? 0 : errno;

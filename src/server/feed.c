@@ -307,7 +307,7 @@ void feed_begin(struct server *s, struct conn *c, struct exec *x)
 
 void feed_acknowledged(struct conn *c, uint64_t offset)
 {
-    c->feed->safe = offset;
+    c->feed->safe = MAX(c->feed->safe, offset);
     c->feed->heard_us = c->server->now_us;
 }
 

@@ -34,13 +34,16 @@ static void start(struct server *s)
     static char option[] = "--follow-source";
     const struct follow *source = follow_source(s);
     struct buf told = {0};
+    char digits[INT64_DIGITS];
     struct conn *c = child_start(s, &s->follower.child, option, "follow another server");
     if (c == NULL)
         return;
     c->is_follower = true;
-    resp_array(&told, CHILD_TLS_WORDS + 1);
+    resp_array(&told, CHILD_TLS_WORDS + 3);
     child_tell_tls(s, &told);
     child_tell(&told, s->shared_id);
+    child_tell(&told, s->config.dir);
+    resp_bulk(&told, bytes_from_uint64((uint64_t)s->config.disk_reserve, digits));
     conn_push(c, buf_bytes(&told));
     buf_clear(&told);
     log_info("follow", "a reader of the source was started", "source=%s:%u pid=%d", source->host,

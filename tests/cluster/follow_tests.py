@@ -1,13 +1,15 @@
 """follow_tests.py -- REPLICAOF: a cluster follows a real redis-server until applications move to it."""
 from __future__ import annotations
 
+import contextlib
 import os
+import subprocess
 import threading
 import time
-from typing import Any, Callable
+from typing import Any, Callable, Iterator
 
 from avow import Client, Cluster, Node, ReplyError
-from import_tests import LIBRARY, Source, check_same, contents, fill, sources
+from import_tests import IMPORT, LIBRARY, Source, check_same, contents, fill, sources, url_of
 
 BACKLOG = ("--repl-diskless-sync-delay", "0", "--repl-backlog-size", "64mb")
 PIPELINE = 200  # requests of a writer that are under way together
@@ -198,5 +200,86 @@ def a_stock_replica_comes_to_the_same_data() -> None:
             wait_until(lambda: contents(replica.client) == want, "the replica differs after SWAPDB")
 
 
+@contextlib.contextmanager
+def strict_source(program: str, *options: str) -> Iterator[Source]:
+    """It drops a replica that leaves 8 MB with it, or is silent for 3 s. Its RDB is more than sockets hold."""
+    with Source(program, "--client-output-buffer-limit", "replica 8mb 0 0", "--repl-timeout", "3",
+                "--repl-diskless-sync-delay", "0", *options) as source:
+        for i in range(30):
+            source.client.call("SET", "large:%d" % i, os.urandom(1 << 20))
+        yield source
+
+
+def told_by(source: Source, *words: str) -> str:
+    return str(source.client.call(*words).decode())
+
+
+def overload(source: Source, is_taken: Callable[[], bool]) -> None:
+    for i in range(24):
+        source.client.call("SET", "large:%d" % i, os.urandom(1 << 20))
+        wait_until(is_taken, "the source has to keep what is written", 10)
+
+
+@contextlib.contextmanager
+def standing_still(node: Node, source: Source) -> Iterator[None]:
+    """From when the source is asked for a copy."""
+    wait_until(lambda: "slave0:" in told_by(source, "INFO", "replication"), "the source is not asked")
+    node.pause()
+    try:
+        yield
+    finally:
+        node.resume()
+
+
+def write_while_a_node_stands_still(node: Node, source: Source) -> None:
+    def is_taken() -> bool:
+        return int(told_by(source, "CLIENT", "LIST", "TYPE", "replica").split(" omem=")[1].split()[0]) < 4 << 20
+
+    with standing_still(node, source):
+        overload(source, is_taken)
+        time.sleep(4.5)
+    source.client.call("SET", "last", 1)
+    wait_until(lambda: node.call("GET", "last") == b"1", "the cluster does not come to the end of the stream")
+    stats = told_by(source, "INFO", "stats")
+    assert "sync_full:1\r" in stats and "sync_partial_ok:0\r" in stats, open(source.file("output"), encoding="utf-8").read()
+    check_same(source.client, node.cluster)
+
+
+def a_busy_source_does_not_drop_a_slow_copy() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        with strict_source(sources()[-1]) as source:
+            node.call("REPLICAOF", *source.address)
+            write_while_a_node_stands_still(node, source)
+            assert not [name for name in os.listdir(node.home) if "spool" in name]
+            source.client.call("CLIENT", "KILL", "TYPE", "replica")
+            wait_until(lambda: "client-output-buffer-limit" in node.log_tail(), "no word of what ends a connection")
+        node.call("REPLICAOF", "NO", "ONE")
+        node.call("FLUSHALL")
+        with strict_source(sources()[0], "--repl-diskless-sync", "no") as source, subprocess.Popen(
+                [IMPORT, source.url(), "--to", url_of(cluster), "--follow"], stdout=subprocess.DEVNULL) as process:
+            try:
+                write_while_a_node_stands_still(node, source)
+            finally:
+                process.terminate()
+        assert process.returncode == 0
+
+
+def a_single_copy_leaves_no_writes_with_its_source() -> None:
+    with Cluster(1, namespaces=False) as cluster, strict_source(sources()[0], "--repl-timeout", "60") as source:
+        cluster.form()
+        for i in range(70):  # more than avow-import has under way
+            source.client.call("SETRANGE", "more:%d" % i, 0, os.urandom(2 << 20))
+        want = source.client.call("GET", "large:0")
+        with subprocess.Popen([IMPORT, source.url(), "--to", url_of(cluster)], stdout=subprocess.DEVNULL) as process:
+            with standing_still(cluster.nodes[0], source):
+                wait_until(lambda: "rdb_bgsave_in_progress:1" in told_by(source, "INFO", "persistence"), "no copy begins")
+                overload(source, lambda: True)
+        assert process.returncode == 0
+        assert cluster.nodes[0].call("GET", "large:0") == want
+
+
 TESTS = [a_stock_replica_comes_to_the_same_data, what_hinders_a_cluster_to_follow_is_told,
+         a_busy_source_does_not_drop_a_slow_copy, a_single_copy_leaves_no_writes_with_its_source,
          a_cluster_follows_a_server_through_changes_of_its_leader]

@@ -1,0 +1,204 @@
+/* spool.c -- see spool.h.
+ *
+ *   source --> newest --> file --> oldest --> reader
+ *                 '------------------^  while the file is empty */
+
+#define _GNU_SOURCE /* fallocate, sync_file_range */
+#include "import/spool.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/statvfs.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/panic.h"
+#include "import/sidecar.h"
+
+#define CHUNK_SIZE ((size_t)256 << 10)
+#define STEP_SIZE ((off_t)8 << 20) /* of the file: written back, and freed, at a time */
+#define SIGN_MS 1000
+
+struct chunk {
+    char data[CHUNK_SIZE];
+    size_t begin, end; /* what waits to go on */
+};
+
+struct spool {
+    const struct spool_options *o;
+    int local, remote, file;
+    struct chunk newest, oldest;
+    off_t freed, begin, written, end; /* places in the file; begin to end waits to go on */
+    bool has_ended, is_unwanted;      /* the source's connection; the reader's */
+    bool has_warned;
+    uint64_t sign_us;
+};
+
+static bool is_empty(const struct chunk *c)
+{
+    return c->begin == c->end;
+}
+
+/* --- the file --------------------------------------------------------------------------------- */
+
+/* Returns false. */
+static bool cannot_keep(struct spool *s, const char *why)
+{
+    if (!s->has_warned)
+        fprintf(stderr, "what the source sends cannot be kept in %s (%s): it has to wait\n",
+                s->o->dir, why);
+    s->has_warned = true;
+    return false;
+}
+
+static bool open_file(struct spool *s)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/spool-XXXXXX", s->o->dir);
+    s->file = mkstemp(path);
+    return s->file >= 0 && unlink(path) == 0;
+}
+
+/* A sync of the node's log would wait for all that is unwritten on its disk. */
+static void write_back(struct spool *s)
+{
+    if (s->end - s->written < STEP_SIZE)
+        return;
+    if (s->written > 0)
+        sync_file_range(s->file, 0, s->written, SYNC_FILE_RANGE_WAIT_BEFORE);
+    sync_file_range(s->file, s->written, s->end - s->written, SYNC_FILE_RANGE_WRITE);
+    s->written = s->end;
+}
+
+static bool keep(struct spool *s)
+{
+    struct chunk *c = &s->newest;
+    struct statvfs disk;
+    if ((s->file < 0 && !open_file(s)) || fstatvfs(s->file, &disk) != 0)
+        return cannot_keep(s, strerror(errno));
+    const uint64_t size = (uint64_t)(s->end - s->freed) + CHUNK_SIZE;
+    if ((uint64_t)disk.f_bavail * disk.f_frsize < s->o->reserve + 2 * size)
+        return cannot_keep(s, "too little free space");
+    const ssize_t done = pwrite(s->file, c->data + c->begin, c->end - c->begin, s->end);
+    if (done <= 0)
+        return cannot_keep(s, strerror(errno));
+    c->begin += (size_t)done;
+    s->end += done;
+    write_back(s);
+    return true;
+}
+
+/* A file system that cannot make holes has its space back when all is read. */
+static void free_read(struct spool *s)
+{
+    const int hole = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
+    if (s->begin - s->freed >= STEP_SIZE && fallocate(s->file, hole, s->freed, STEP_SIZE) == 0)
+        s->freed += STEP_SIZE;
+    if (s->begin == s->end && ftruncate(s->file, 0) == 0)
+        s->freed = s->begin = s->written = s->end = 0;
+}
+
+static void read_back(struct spool *s)
+{
+    const size_t size = MIN((size_t)(s->end - s->begin), CHUNK_SIZE);
+    const ssize_t done = pread(s->file, s->oldest.data, size, s->begin);
+    if (done <= 0) {
+        fprintf(stderr, "what the source sent cannot be read from %s: %s\n", s->o->dir,
+                done < 0 ? strerror(errno) : "the file is too short");
+        s->is_unwanted = true;
+        return;
+    }
+    s->oldest.begin = 0;
+    s->oldest.end = (size_t)done;
+    s->begin += done;
+    free_read(s);
+}
+
+/* --- passing on ------------------------------------------------------------------------------- */
+
+static bool receive(struct spool *s)
+{
+    struct chunk *c = &s->newest;
+    if (!is_empty(c) || s->has_ended)
+        return false;
+    c->begin = 0;
+    c->end = sidecar_moved(recv(s->remote, c->data, CHUNK_SIZE, MSG_DONTWAIT), &s->has_ended);
+    return c->end > 0;
+}
+
+static bool give(struct spool *s)
+{
+    if (is_empty(&s->oldest) && s->begin < s->end)
+        read_back(s);
+    struct chunk *c = is_empty(&s->oldest) ? &s->newest : &s->oldest;
+    if (is_empty(c) || s->is_unwanted)
+        return false;
+    const size_t done = sidecar_moved(
+        send(s->local, c->data + c->begin, c->end - c->begin, MSG_DONTWAIT), &s->is_unwanted);
+    c->begin += done;
+    return done > 0;
+}
+
+static bool holds_any(const struct spool *s)
+{
+    return !is_empty(&s->newest) || s->begin < s->end || !is_empty(&s->oldest);
+}
+
+/* If it does not arrive, receive() finds out. */
+static void give_sign(struct spool *s)
+{
+    const uint64_t now_us = clock_boot_us();
+    if (s->has_ended || now_us - s->sign_us < SIGN_MS * UINT64_C(1000) || !holds_any(s))
+        return;
+    s->sign_us = now_us;
+    send(s->remote, s->o->sign.data, s->o->sign.size, MSG_DONTWAIT);
+}
+
+static void rest(struct spool *s)
+{
+    const bool receives = is_empty(&s->newest) && !s->has_ended;
+    struct pollfd both[] = {
+        {.fd = s->local, .events = holds_any(s) ? POLLOUT : 0},
+        {.fd = receives ? s->remote : -1, .events = POLLIN},
+    };
+    if (poll(both, 2, SIGN_MS) > 0 && (both[0].revents & (POLLHUP | POLLERR)) != 0)
+        s->is_unwanted = true;
+}
+
+static void run(int local, int remote, void *context)
+{
+    struct spool *s = context;
+    s->local = local;
+    s->remote = remote;
+    signal(SIGXFSZ, SIG_IGN);
+    while (!s->is_unwanted && (!s->has_ended || holds_any(s))) {
+        bool has_moved = receive(s);
+        has_moved |= give(s);
+        has_moved |= !is_empty(&s->newest) && keep(s);
+        give_sign(s);
+        if (!has_moved)
+            rest(s);
+    }
+}
+
+enum status spool_open(const struct spool_options *options, int fd, int *end, struct error *e)
+{
+    struct timeval timeout;
+    socklen_t size = sizeof(timeout);
+    struct spool *s = xcalloc(1, sizeof(*s));
+    s->o = options;
+    s->file = -1;
+    const enum status status = sidecar_start(fd, run, s, end, e);
+    free(s);
+    if (status == STATUS_OK && getsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, &size) == 0)
+        setsockopt(*end, SOL_SOCKET, SO_RCVTIMEO, &timeout, size);
+    return status;
+}

@@ -1,0 +1,28 @@
+/* spool.h -- takes what a source sends as fast as it comes, and keeps it in a file until it is read.
+ *
+ * A source holds all writes in memory that a replica has not taken, and drops the replica beyond
+ * client-output-buffer-limit (256 MB, or 64 MB for a minute). A cluster takes a copy more slowly
+ * than a replica loads it, so a busy source would drop it each time before the end. */
+
+#ifndef IMPORT_SPOOL_H
+#define IMPORT_SPOOL_H
+
+#include <stdint.h>
+
+#include "base/bytes.h"
+#include "base/status.h"
+
+/* The file has no name, and takes at most a third of the free space above reserve. Without room,
+ * the source has to wait. */
+struct spool_options {
+    const char *dir;
+    uint64_t reserve;  /* bytes */
+    struct bytes sign; /* sent to the source each second while something waits here */
+};
+
+/* From now on, what comes on the socket fd is read from *end, with the same timeout. fd is still
+ * there to write to. Closing *end ends the spool and frees its file. */
+enum status spool_open(const struct spool_options *options, int fd, int *end,
+                       struct error *e) MUST_CHECK;
+
+#endif
