@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/encode.h"
 #include "import/address.h"
 #include "import/commands.h"
+#include "import/delivery.h"
 #include "import/parent.h"
 #include "import/psync.h"
 #include "machine/follow.h"
@@ -21,7 +21,6 @@
 #define BATCH_SIZE ((size_t)256 << 10) /* bytes of commands that go in one entry */
 #define BATCH_SIZE_MAX ((size_t)64 << 20) /* a larger transaction of the source becomes several */
 #define REQUEST_SIZE_MAX ((size_t)1000 << 20) /* what an entry can hold, with some room */
-#define BATCHES_MAX 16 /* without a reply */
 #define ACK_US 1000000
 #define SILENCE_US 60000000 /* a source sends PING every ten seconds */
 #define SPOOL_RESERVES 4 /* times disk-reserve stay free: the node refuses writes below 2 or 3 */
@@ -30,7 +29,8 @@
 enum { TOLD_ID = PARENT_TLS_WORDS, TOLD_DIR, TOLD_DISK_RESERVE, TOLD_COUNT };
 
 struct follower {
-    redisContext *leader, *source;
+    struct delivery log;
+    redisContext *source;
     struct address address;
     struct input in;
     struct psync answer;
@@ -39,10 +39,7 @@ struct follower {
     redisReply *told;
     struct tunnel_options tls;
     char id[FOLLOW_ID_SIZE + 1];
-    uint64_t run, phase;
-    uint64_t sent, safe; /* bytes of the copy or of the stream: on their way, and in the log */
-    uint64_t sizes[BATCHES_MAX]; /* of those without a reply, from first on */
-    size_t first, count;
+    uint64_t phase;
     uint32_t db;
     bool has_selected;
     uint64_t acked_us, heard_us;
@@ -57,83 +54,16 @@ static bool stop(struct follower *f, const char *format, const char *detail)
 
 /* --- to the leader ---------------------------------------------------------------------------- */
 
-static redisReply *take_reply(struct follower *f)
-{
-    redisReply *reply = NULL;
-    if (redisGetReply(f->leader, (void **)&reply) != REDIS_OK) {
-        stop(f, "the node ended the connection: %s", f->leader->errstr);
-        return NULL;
-    }
-    if (reply->type == REDIS_REPLY_ERROR) {
-        stop(f, "%s", reply->str);
-        freeReplyObject(reply);
-        return NULL;
-    }
-    return reply;
-}
-
-static bool send_request(struct follower *f, enum follow_op op, const struct bytes *args,
-                         size_t count)
-{
-    uint8_t head[FOLLOW_HEAD_SIZE];
-    const char *words[4] = {(const char *)head};
-    size_t sizes[4] = {sizeof(head)};
-    follow_head(op, f->run, f->sent, head);
-    for (size_t i = 0; i < count; i++) {
-        words[i + 1] = args[i].size == 0 ? "" : args[i].data;
-        sizes[i + 1] = args[i].size;
-    }
-    return redisAppendCommandArgv(f->leader, (int)count + 1, words, sizes) == REDIS_OK ||
-           stop(f, "cannot send to the node: %s", f->leader->errstr);
-}
-
-/* All replies but left. */
-static bool drain(struct follower *f, size_t left)
-{
-    while (f->count > left) {
-        redisReply *reply = take_reply(f);
-        const uint64_t size = f->sizes[f->first];
-        f->first = (f->first + 1) % BATCHES_MAX;
-        f->count--;
-        if (reply == NULL)
-            return false;
-        freeReplyObject(reply);
-        f->safe += size;
-    }
-    return true;
-}
-
 static bool flush_batch(struct follower *f)
 {
-    const struct bytes commands = buf_bytes(&f->batch);
-    int is_written = 0;
-    if (commands.size == 0)
-        return true;
-    if (!drain(f, BATCHES_MAX - 1) || !send_request(f, FOLLOW_APPLY, &commands, 1))
-        return false;
-    while (!is_written)
-        if (redisBufferWrite(f->leader, &is_written) != REDIS_OK)
-            return stop(f, "the node ended the connection: %s", f->leader->errstr);
-    f->sizes[(f->first + f->count++) % BATCHES_MAX] = commands.size;
-    f->sent += commands.size;
+    const bool right = delivery_send(&f->log, buf_bytes(&f->batch));
     buf_reset(&f->batch);
-    return true;
+    return right;
 }
 
-/* Where the next commands count from. */
 static bool place(struct follower *f, enum follow_phase phase, const char *id, uint64_t offset)
 {
-    uint8_t phase_byte = (uint8_t)phase, offset_bytes[8];
-    put_le64(offset_bytes, offset);
-    const struct bytes args[] = {bytes_of(&phase_byte, 1), bytes_from_string(id),
-                                 bytes_of(offset_bytes, 8)};
-    if (!flush_batch(f) || !drain(f, 0) ||
-        !send_request(f, FOLLOW_PLACE, args, ARRAY_COUNT(args)))
-        return false;
-    redisReply *reply = take_reply(f);
-    freeReplyObject(reply);
-    f->sent = f->safe = offset;
-    return reply != NULL;
+    return flush_batch(f) && delivery_place(&f->log, phase, id, offset);
 }
 
 static void take_text(char *to, size_t size, const redisReply *from)
@@ -150,24 +80,19 @@ static void take_scheme(struct address *a)
 /* Whom to follow, and from where on; others that did so may not any more. */
 static bool take_over(struct follower *f)
 {
-    redisReply *reply = send_request(f, FOLLOW_TAKE, NULL, 0) ? take_reply(f) : NULL;
+    redisReply *reply = delivery_take_over(&f->log);
     if (reply == NULL)
         return false;
-    const bool right = reply->type == REDIS_REPLY_ARRAY && reply->elements == FOLLOW_TAKEN_COUNT;
-    if (right) {
-        redisReply *const *told = reply->element;
-        f->run = (uint64_t)told[FOLLOW_TAKEN_RUN]->integer;
-        f->phase = (uint64_t)told[FOLLOW_TAKEN_PHASE]->integer;
-        f->sent = f->safe = (uint64_t)told[FOLLOW_TAKEN_OFFSET]->integer;
-        f->address.port = (int)told[FOLLOW_TAKEN_PORT]->integer;
-        take_text(f->id, sizeof(f->id), told[FOLLOW_TAKEN_ID]);
-        take_text(f->address.host, sizeof(f->address.host), told[FOLLOW_TAKEN_HOST]);
-        take_scheme(&f->address);
-        take_text(f->address.user, sizeof(f->address.user), told[FOLLOW_TAKEN_USER]);
-        take_text(f->address.password, sizeof(f->address.password), told[FOLLOW_TAKEN_PASSWORD]);
-    }
+    redisReply *const *told = reply->element;
+    f->phase = (uint64_t)told[FOLLOW_TAKEN_PHASE]->integer;
+    f->address.port = (int)told[FOLLOW_TAKEN_PORT]->integer;
+    take_text(f->id, sizeof(f->id), told[FOLLOW_TAKEN_ID]);
+    take_text(f->address.host, sizeof(f->address.host), told[FOLLOW_TAKEN_HOST]);
+    take_scheme(&f->address);
+    take_text(f->address.user, sizeof(f->address.user), told[FOLLOW_TAKEN_USER]);
+    take_text(f->address.password, sizeof(f->address.password), told[FOLLOW_TAKEN_PASSWORD]);
     freeReplyObject(reply);
-    return right || stop(f, "%s", "the node gives no place to go on from");
+    return true;
 }
 
 /* --- the copy --------------------------------------------------------------------------------- */
@@ -255,14 +180,14 @@ static bool has_more(struct follower *f, int timeout_ms)
 static void acknowledge(struct follower *f)
 {
     f->acked_us = clock_boot_us();
-    psync_acknowledge(f->source, f->safe);
+    psync_acknowledge(f->source, f->log.safe);
 }
 
 /* Nothing is there to be read: all that came is made safe, but for half a transaction. */
 static bool rest(struct follower *f, bool in_multi)
 {
     struct pollfd leader = {.fd = PARENT_FD, .events = POLLIN};
-    if ((!in_multi && !flush_batch(f)) || !drain(f, 0))
+    if ((!in_multi && !flush_batch(f)) || !delivery_finish(&f->log))
         return false;
     if (poll(&leader, 1, 0) != 0)
         return stop(f, "%s", "the node ended the connection");
@@ -296,7 +221,7 @@ static bool follow(struct follower *f)
         if (f->batch.size >= (in_multi ? BATCH_SIZE_MAX : BATCH_SIZE))
             right = flush_batch(f);
         if (right && strcmp(name, "replconf") == 0) { /* GETACK */
-            right = flush_batch(f) && drain(f, 0);
+            right = flush_batch(f) && delivery_finish(&f->log);
             acknowledge(f);
         }
     }
@@ -313,7 +238,7 @@ static bool run(struct follower *f)
     redisReply *const *told = f->told->element;
     const struct psync_question question = {
         .id = f->phase == FOLLOW_STREAMS ? f->id : "",
-        .offset = f->sent,
+        .offset = f->log.sent,
         .spool_dir = told[TOLD_DIR]->str,
         .spool_reserve = SPOOL_RESERVES * strtoull(told[TOLD_DISK_RESERVE]->str, NULL, 10)};
     f->source = address_connect(&f->address, &f->e);
@@ -321,39 +246,21 @@ static bool run(struct follower *f)
         return false;
     if (strcmp(f->answer.id, told[TOLD_ID]->str) == 0)
         return stop(f, "%s", "the source is a node of this very cluster");
-    if (f->answer.is_full ? !copy_all(f) : !place(f, FOLLOW_STREAMS, f->answer.id, f->sent))
+    if (f->answer.is_full ? !copy_all(f) : !place(f, FOLLOW_STREAMS, f->answer.id, question.offset))
         return false;
     return follow(f);
-}
-
-/* To whoever asks why (INFO replication). */
-static void tell_problem(struct follower *f)
-{
-    char text[FOLLOW_PROBLEM_MAX];
-    if (f->e.status == STATUS_OK)
-        f->e = f->in.error;
-    snprintf(text, sizeof(text), "%.*s", FOLLOW_PROBLEM_MAX - 1, f->e.text);
-    const struct bytes args[] = {bytes_from_string(text)};
-    while (f->count > 0 && f->leader->err == 0) { /* of batches behind the one that was refused */
-        redisReply *reply = NULL;
-        if (redisGetReply(f->leader, (void **)&reply) == REDIS_OK)
-            freeReplyObject(reply);
-        f->count--;
-    }
-    if (f->leader->err == 0 && send_request(f, FOLLOW_PROBLEM, args, 1))
-        freeReplyObject(take_reply(f));
 }
 
 int follower_main(void)
 {
     struct follower *f = calloc(1, sizeof(*f));
-    f->leader = parent_connect();
-    f->told = f->leader == NULL ? NULL : parent_listen(f->leader, TOLD_COUNT);
+    f->log = (struct delivery){.node = parent_connect(), .e = &f->e};
+    f->told = f->log.node == NULL ? NULL : parent_listen(f->log.node, TOLD_COUNT);
     if (f->told == NULL)
         return 1;
     parent_take_tls(f->told, &f->tls);
     f->address.tls = &f->tls;
     if (!run(f))
-        tell_problem(f);
+        delivery_tell_problem(&f->log, f->e.status != STATUS_OK ? f->e.text : f->in.error.text);
     return 1; /* the end of the process frees everything */
 }

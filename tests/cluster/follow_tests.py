@@ -241,7 +241,7 @@ def write_while_a_node_stands_still(node: Node, source: Source) -> None:
     source.client.call("SET", "last", 1)
     wait_until(lambda: node.call("GET", "last") == b"1", "the cluster does not come to the end of the stream")
     stats = told_by(source, "INFO", "stats")
-    assert "sync_full:1\r" in stats and "sync_partial_ok:0\r" in stats, open(source.file("output"), encoding="utf-8").read()
+    assert "sync_full:1\r" in stats and "sync_partial_ok:0\r" in stats, "the source was asked again"
     check_same(source.client, node.cluster)
 
 
@@ -266,6 +266,35 @@ def a_busy_source_does_not_drop_a_slow_copy() -> None:
         assert process.returncode == 0
 
 
+def requests_that_the_leader_gives_up_are_sent_again() -> None:
+    """The leader stays, but applies nothing for longer than its requests wait: in the copy, and in the stream."""
+    with Cluster(3, namespaces=False, options=["--quorum-wait-ms", "300", "--election-ticks", "200"]) as cluster, \
+            Source(sources()[0], "--enable-debug-command", "yes", *BACKLOG) as source:
+        cluster.form()
+        leader, followers = cluster.leader(), cluster.followers()
+
+        def stall() -> None:
+            for node in followers:
+                node.pause()
+            time.sleep(1)
+            for node in followers:
+                node.resume()
+
+        source.client.call("DEBUG", "POPULATE", 200000)
+        writer = Writer(source.address, 0)
+        leader.call("REPLICAOF", *source.address)
+        wait_until(lambda: leader.info("replication")["master_sync_in_progress"] == "1", "no copy begins")
+        stall()
+        wait_until(lambda: is_connected(leader), "the cluster does not follow")
+        stall()
+        writer.stop()
+        cut_over(cluster, source)
+        assert leader.log_tail(1000).count("a reader of the source was started") == 1, leader.log_tail()
+        assert leader.call("EXISTS", *("key:%d" % i for i in range(200000))) == 200000
+        for key in ("w:0:counter", "w:0:from"):
+            assert leader.call("GET", key) == source.client.call("GET", key)
+
+
 def a_single_copy_leaves_no_writes_with_its_source() -> None:
     with Cluster(1, namespaces=False) as cluster, strict_source(sources()[0], "--repl-timeout", "60") as source:
         cluster.form()
@@ -282,4 +311,5 @@ def a_single_copy_leaves_no_writes_with_its_source() -> None:
 
 TESTS = [a_stock_replica_comes_to_the_same_data, what_hinders_a_cluster_to_follow_is_told,
          a_busy_source_does_not_drop_a_slow_copy, a_single_copy_leaves_no_writes_with_its_source,
+         requests_that_the_leader_gives_up_are_sent_again,
          a_cluster_follows_a_server_through_changes_of_its_leader]
