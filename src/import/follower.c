@@ -18,7 +18,6 @@
 #include "import/psync.h"
 #include "machine/follow.h"
 
-#define BATCH_SIZE ((size_t)256 << 10) /* bytes of commands that go in one entry */
 #define BATCH_SIZE_MAX ((size_t)64 << 20) /* a larger transaction of the source becomes several */
 #define REQUEST_SIZE_MAX ((size_t)1000 << 20) /* what an entry can hold, with some room */
 #define ACK_US 1000000
@@ -114,7 +113,7 @@ static struct bytes digits_of(uint64_t number, char text[static 24])
 
 static bool flush_full(struct follower *f)
 {
-    return f->batch.size < BATCH_SIZE || flush_batch(f);
+    return f->batch.size < FOLLOW_BATCH_SIZE || flush_batch(f);
 }
 
 /* Half a copy that nobody knows of is no copy. */
@@ -170,10 +169,15 @@ static bool copy_all(struct follower *f)
 
 /* --- the stream ------------------------------------------------------------------------------- */
 
-static bool has_more(struct follower *f, int timeout_ms)
+static bool has_more(struct follower *f)
+{
+    return f->in.ahead.size > 0 || spool_has_more(&f->answer.spool);
+}
+
+static bool wait_for_more(struct follower *f)
 {
     struct pollfd p[] = {{.fd = f->in.fd, .events = POLLIN}, {.fd = PARENT_FD}};
-    return f->in.ahead.size > 0 || (poll(p, 2, timeout_ms) > 0 && p[0].revents != 0);
+    return poll(p, 2, 100) > 0 && p[0].revents != 0;
 }
 
 /* What is in the log of a majority is safe. */
@@ -191,7 +195,7 @@ static bool rest(struct follower *f, bool in_multi)
         return false;
     if (poll(&leader, 1, 0) != 0)
         return stop(f, "%s", "the node ended the connection");
-    return has_more(f, 100) || clock_boot_us() - f->heard_us < SILENCE_US ||
+    return wait_for_more(f) || clock_boot_us() - f->heard_us < SILENCE_US ||
            stop(f, "%s", "the source has said nothing for a minute");
 }
 
@@ -204,7 +208,7 @@ static bool follow(struct follower *f)
     while (right) {
         if (clock_boot_us() - f->acked_us > ACK_US)
             acknowledge(f);
-        if (!has_more(f, 0)) {
+        if (!has_more(f)) {
             right = rest(f, in_multi);
             continue;
         }
@@ -218,9 +222,10 @@ static bool follow(struct follower *f)
         }
         buf_append_bytes(&f->batch, buf_bytes(&raw));
         in_multi = strcmp(name, "multi") == 0 || (in_multi && strcmp(name, "exec") != 0);
-        if (f->batch.size >= (in_multi ? BATCH_SIZE_MAX : BATCH_SIZE))
+        if (f->batch.size >= (in_multi ? BATCH_SIZE_MAX : FOLLOW_BATCH_SIZE))
             right = flush_batch(f);
-        if (right && strcmp(name, "replconf") == 0) { /* GETACK */
+        const bool asks = strcmp(name, "replconf") == 0; /* GETACK; too late if more is spooled */
+        if (right && asks && !atomic_load(f->answer.spool.is_ahead)) {
             right = flush_batch(f) && delivery_finish(&f->log);
             acknowledge(f);
         }

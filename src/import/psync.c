@@ -1,5 +1,6 @@
 /* psync.c -- see psync.h. */
 
+#define _GNU_SOURCE /* memmem */
 #include "import/psync.h"
 
 #include <errno.h>
@@ -8,8 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#include "import/spool.h"
 
 static bool stop(struct error *e, const char *format, const char *detail)
 {
@@ -86,15 +85,44 @@ static bool read_answer(struct input *in, const char *id, struct psync *answer, 
                            : stop(e, "the source does not copy to replicas: %s", line);
 }
 
+/* Finds where an RDB ends, without reading it. */
+struct rdb_end {
+    const struct psync *answer;
+    uint64_t size;
+    struct buf last; /* bytes in which the mark may begin */
+};
+
+static bool rdb_has_ended(void *context, struct bytes more)
+{
+    struct rdb_end *end = context;
+    const char *mark = end->answer->mark;
+    end->size += more.size;
+    if (*mark == '\0')
+        return end->size >= end->answer->size;
+    buf_append_bytes(&end->last, more);
+    if (end->last.size < PSYNC_MARK_SIZE)
+        return false;
+    const bool is_there = memmem(buf_data(&end->last), end->last.size, mark, PSYNC_MARK_SIZE);
+    buf_consume(&end->last, end->last.size - (PSYNC_MARK_SIZE - 1));
+    return is_there;
+}
+
 /* An ACK keeps the source from its repl-timeout, and lets it begin the stream behind an RDB with a
  * mark. One of 0 promises nothing. */
-static bool spool(const struct psync_question *q, struct input *in, struct error *e)
+static bool spool(const struct psync_question *q, struct input *in, struct psync *answer,
+                  struct error *e)
 {
-    const struct spool_options options = {q->spool_dir, q->spool_reserve,
-                                          BYTES("*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$1\r\n0\r\n")};
-    const int fd = in->fd;
-    const enum status status = spool_open(&options, fd, &in->fd, e);
-    close(fd);
+    struct rdb_end end = {.answer = answer};
+    const struct spool_options options = {
+        .dir = q->spool_dir,
+        .reserve = q->spool_reserve,
+        .sign = BYTES("*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$1\r\n0\r\n"),
+        .is_of_use = rdb_has_ended(&end, buf_bytes(&in->ahead)) ? NULL : rdb_has_ended,
+        .context = &end};
+    const enum status status = spool_open(&options, in->fd, &answer->spool, e);
+    buf_clear(&end.last);
+    close(in->fd);
+    in->fd = answer->spool.fd;
     return status == STATUS_OK;
 }
 
@@ -112,7 +140,7 @@ bool psync_ask(redisContext *c, const struct psync_question *q, struct input *in
     if (in->fd < 0)
         return stop(e, "dup: %s", strerror(errno));
     return introduce(c, q->spool_dir != NULL, e) && send_words(c, words, ARRAY_COUNT(words), e) &&
-           read_answer(in, q->id, answer, e) && (q->spool_dir == NULL || spool(q, in, e));
+           read_answer(in, q->id, answer, e) && (q->spool_dir == NULL || spool(q, in, answer, e));
 }
 
 bool psync_read_rdb(struct input *in, const struct psync *p, const struct rdb_visitor *visitor)

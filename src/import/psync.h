@@ -7,6 +7,7 @@
 #define IMPORT_PSYNC_H
 
 #include "import/rdb_file.h"
+#include "import/spool.h"
 
 #define PSYNC_ID_SIZE 40
 #define PSYNC_MARK_SIZE 40 /* which ends an RDB of unknown size */
@@ -20,6 +21,7 @@ struct psync {
     uint64_t offset; /* of the source where the RDB ends */
     uint64_t size;   /* of the RDB; 0: unknown */
     char mark[PSYNC_MARK_SIZE + 1]; /* empty: the size was told */
+    struct spool_end spool;         /* if one was asked for; its descriptor is the input's */
 };
 
 struct psync_question {

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/statvfs.h>
 #include <sys/time.h>
@@ -38,7 +39,8 @@ struct spool {
     struct chunk newest, oldest;
     off_t freed, begin, written, end; /* places in the file; begin to end waits to go on */
     bool has_ended, is_unwanted;      /* the source's connection; the reader's */
-    bool has_warned;
+    bool is_of_use, has_warned;
+    atomic_bool *is_ahead; /* shared with the reader */
     uint64_t sign_us;
 };
 
@@ -131,6 +133,7 @@ static bool receive(struct spool *s)
         return false;
     c->begin = 0;
     c->end = sidecar_moved(recv(s->remote, c->data, CHUNK_SIZE, MSG_DONTWAIT), &s->has_ended);
+    s->is_of_use = s->is_of_use || s->o->is_of_use(s->o->context, bytes_of(c->data, c->end));
     return c->end > 0;
 }
 
@@ -173,32 +176,55 @@ static void rest(struct spool *s)
         s->is_unwanted = true;
 }
 
+static bool goes_on(const struct spool *s)
+{
+    return !s->is_unwanted && (!s->has_ended || (s->is_of_use && holds_any(s)));
+}
+
 static void run(int local, int remote, void *context)
 {
     struct spool *s = context;
     s->local = local;
     s->remote = remote;
     signal(SIGXFSZ, SIG_IGN);
-    while (!s->is_unwanted && (!s->has_ended || holds_any(s))) {
+    s->is_of_use = s->o->is_of_use == NULL;
+    while (goes_on(s)) {
         bool has_moved = receive(s);
         has_moved |= give(s);
         has_moved |= !is_empty(&s->newest) && keep(s);
+        atomic_store(s->is_ahead, holds_any(s));
         give_sign(s);
-        if (!has_moved)
+        if (!has_moved && goes_on(s))
             rest(s);
     }
 }
 
-enum status spool_open(const struct spool_options *options, int fd, int *end, struct error *e)
+enum status spool_open(const struct spool_options *options, int fd, struct spool_end *end,
+                       struct error *e)
 {
     struct timeval timeout;
     socklen_t size = sizeof(timeout);
+    atomic_bool *shared =
+        mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    *end = (struct spool_end){.fd = -1};
+    if (shared == MAP_FAILED)
+        return fail(e, STATUS_IO, "mmap: %s", strerror(errno));
     struct spool *s = xcalloc(1, sizeof(*s));
     s->o = options;
     s->file = -1;
-    const enum status status = sidecar_start(fd, run, s, end, e);
+    end->is_ahead = s->is_ahead = shared;
+    const enum status status = sidecar_start(fd, run, s, &end->fd, e);
     free(s);
     if (status == STATUS_OK && getsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, &size) == 0)
-        setsockopt(*end, SOL_SOCKET, SO_RCVTIMEO, &timeout, size);
+        setsockopt(end->fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, size);
     return status;
+}
+
+bool spool_has_more(const struct spool_end *end)
+{
+    struct pollfd more = {.fd = end->fd, .events = POLLIN};
+    while (atomic_load(end->is_ahead))
+        if (poll(&more, 1, 1) > 0)
+            return true;
+    return poll(&more, 1, 0) > 0;
 }

@@ -7,6 +7,7 @@
 #ifndef IMPORT_SPOOL_H
 #define IMPORT_SPOOL_H
 
+#include <stdatomic.h>
 #include <stdint.h>
 
 #include "base/bytes.h"
@@ -18,11 +19,22 @@ struct spool_options {
     const char *dir;
     uint64_t reserve;  /* bytes */
     struct bytes sign; /* sent to the source each second while something waits here */
+    /* Is shown all that comes, in the spool's process, until it returns true. If the source ends
+     * before that, what waits is of no use, and the reader finds the end at once. May be NULL. */
+    bool (*is_of_use)(void *context, struct bytes more);
+    void *context;
 };
 
-/* From now on, what comes on the socket fd is read from *end, with the same timeout. fd is still
- * there to write to. Closing *end ends the spool and frees its file. */
-enum status spool_open(const struct spool_options *options, int fd, int *end,
+struct spool_end {
+    int fd;                      /* closing it ends the spool and frees its file */
+    const atomic_bool *is_ahead; /* something waits that is not in the socket yet */
+};
+
+/* From now on, what comes on the socket fd is read from end->fd, with the same timeout. fd is still
+ * there to write to. */
+enum status spool_open(const struct spool_options *options, int fd, struct spool_end *end,
                        struct error *e) MUST_CHECK;
+/* Whether a read would not have to wait for the source. */
+bool spool_has_more(const struct spool_end *end);
 
 #endif

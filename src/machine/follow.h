@@ -23,6 +23,7 @@
 #define FOLLOW_SECRET_MAX 512
 #define FOLLOW_ID_SIZE 40 /* of a stream: hexadecimal digits */
 #define FOLLOW_PROBLEM_MAX 256
+#define FOLLOW_BATCH_SIZE ((size_t)256 << 10) /* of APPLY; less if the reader has no more */
 
 #define FOLLOW_BEGIN_ARGS 5
 enum follow_op {
@@ -64,6 +65,7 @@ struct follow {
     char id[FOLLOW_ID_SIZE + 1];
     char host[FOLLOW_HOST_MAX], user[FOLLOW_USER_MAX], password[FOLLOW_SECRET_MAX + 1];
     char problem[FOLLOW_PROBLEM_MAX]; /* empty: there is a connection */
+    bool has_backlog; /* the reader had more than it sent last; a hint, not in the row */
 };
 
 /* false: no such row was ever written. */

@@ -14,6 +14,8 @@
 
 #define PAUSE_MIN_US 1000000 /* after a reader that ended */
 #define PAUSE_MAX_US 60000000
+#define COPY_PATIENCE_US 20000000 /* with a reader that makes no progress */
+#define BACKLOG_PATIENCE_US 3000000
 
 /* --- the reader ------------------------------------------------------------------------------- */
 
@@ -23,10 +25,36 @@ const struct follow *follow_source(struct server *s)
     return f != NULL && f->is_on ? f : NULL;
 }
 
+static bool follows(struct server *s)
+{
+    return s->is_ready && !s->is_stopping && follow_source(s) != NULL;
+}
+
 static bool should_run(struct server *s)
 {
-    return s->is_ready && !s->is_stopping && s->status.role == RAFT_LEADER &&
-           follow_source(s) != NULL;
+    return follows(s) && s->status.role == RAFT_LEADER;
+}
+
+static void note_progress(struct server *s)
+{
+    struct follower *f = &s->follower;
+    const uint64_t offset = follow_source(s)->offset;
+    if (f->has_seen && offset != f->seen_offset)
+        f->moved_us = s->now_us;
+    f->has_seen = true;
+    f->seen_offset = offset;
+}
+
+/* Whether the reader that has the state's number, on whichever node, is better left alone. */
+static bool reader_is_busy(struct server *s)
+{
+    const struct follow *source = follow_source(s);
+    const struct follower *f = &s->follower;
+    if (!follows(s) || source->problem[0] != '\0' || f->moved_us == 0 || f->run == source->run)
+        return false;
+    const uint64_t quiet_us = s->now_us - f->moved_us;
+    return source->phase == FOLLOW_COPIES ? quiet_us < COPY_PATIENCE_US
+                                          : source->has_backlog && quiet_us < BACKLOG_PATIENCE_US;
 }
 
 static void start(struct server *s)
@@ -85,6 +113,10 @@ void follow_cron(struct server *s)
                  "in_seconds=%u problem=\"%s\"", (unsigned)(f->pause_us / 1000000),
                  follow_source(s)->problem);
     }
+    if (follows(s))
+        note_progress(s);
+    if (reader_is_busy(s))
+        return;
     if (!should_run(s)) {
         child_end(s, &f->child);
         f->next_us = f->pause_us = f->offset = 0;

@@ -268,7 +268,7 @@ def a_busy_source_does_not_drop_a_slow_copy() -> None:
 
 def requests_that_the_leader_gives_up_are_sent_again() -> None:
     """The leader stays, but applies nothing for longer than its requests wait: in the copy, and in the stream."""
-    with Cluster(3, namespaces=False, options=["--quorum-wait-ms", "300", "--election-ticks", "200"]) as cluster, \
+    with Cluster(3, namespaces=False, steady_disk=True, options=["--quorum-wait-ms", "300", "--election-ticks", "200"]) as cluster, \
             Source(sources()[0], "--enable-debug-command", "yes", *BACKLOG) as source:
         cluster.form()
         leader, followers = cluster.leader(), cluster.followers()
@@ -295,6 +295,35 @@ def requests_that_the_leader_gives_up_are_sent_again() -> None:
             assert leader.call("GET", key) == source.client.call("GET", key)
 
 
+def a_copy_and_its_backlog_outlast_hand_overs() -> None:
+    """The source keeps next to no backlog, so only the reader has what was written during the copy."""
+    with Cluster(3, namespaces=False, steady_disk=True) as cluster, \
+            Source(sources()[0], "--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0") as source:
+        cluster.form()
+        first, second, third = cluster.leader(), *cluster.followers()
+
+        def hand_over(to: Node) -> None:
+            cluster.leader().call("RAFT", "TRANSFER", to.info("raft")["raft_node_id"])
+            wait_until(lambda: cluster.leader() is to, "the leader stays")
+
+        def readers() -> list[int]:
+            return [node.log_tail(1000).count("a reader of the source was started") for node in (first, second, third)]
+
+        source.client.call("DEBUG", "POPULATE", 300000)
+        first.call("REPLICAOF", *source.address)
+        wait_until(lambda: int(first.info("keyspace").get("db0", "keys=0").split(",")[0][5:]) > 50000, "no copy begins")
+        hand_over(second)
+        subprocess.run(["redis-benchmark", "-p", str(source.address[1]), "-n", "1500000", "-P", "200", "-c", "2", "INCR", "counter"],
+                       stdout=subprocess.DEVNULL, check=True)
+        wait_until(lambda: is_connected(second), "the cluster does not follow")
+        hand_over(third)
+        wait_until(lambda: has_all(third, source), "the cluster does not come to the end of the stream")
+        source.client.call("SET", "last", 1)
+        wait_until(lambda: readers()[2] == 1 and third.call("GET", "last") == b"1", "the leader does not take over")
+        assert "sync_full:1\r" in told_by(source, "INFO", "stats"), readers()
+        assert third.call("GET", "counter") == source.client.call("GET", "counter")
+
+
 def a_single_copy_leaves_no_writes_with_its_source() -> None:
     with Cluster(1, namespaces=False) as cluster, strict_source(sources()[0], "--repl-timeout", "60") as source:
         cluster.form()
@@ -311,5 +340,5 @@ def a_single_copy_leaves_no_writes_with_its_source() -> None:
 
 TESTS = [a_stock_replica_comes_to_the_same_data, what_hinders_a_cluster_to_follow_is_told,
          a_busy_source_does_not_drop_a_slow_copy, a_single_copy_leaves_no_writes_with_its_source,
-         requests_that_the_leader_gives_up_are_sent_again,
+         requests_that_the_leader_gives_up_are_sent_again, a_copy_and_its_backlog_outlast_hand_overs,
          a_cluster_follows_a_server_through_changes_of_its_leader]

@@ -20,7 +20,8 @@
 #define PATIENCE_MS 30000
 
 struct link {
-    int source, connection, end;
+    int source, connection;
+    struct spool_end end;
     size_t sent, taken;
     uint8_t pattern[PATTERN_SIZE];
     struct prng prng;
@@ -64,7 +65,7 @@ static void take(struct link *l, size_t size)
     uint8_t got[PATTERN_SIZE];
     for (const size_t until = l->taken + size; l->taken < until;) {
         const size_t at = l->taken % PATTERN_SIZE;
-        const ssize_t done = read(l->end, got, MIN(until - l->taken, PATTERN_SIZE - at));
+        const ssize_t done = read(l->end.fd, got, MIN(until - l->taken, PATTERN_SIZE - at));
         assert_true(done > 0);
         assert_int_equal(memcmp(got, l->pattern + at, (size_t)done), 0);
         l->taken += (size_t)done;
@@ -77,8 +78,8 @@ static void finish(struct link *l)
     char more;
     close(l->source);
     take(l, l->sent - l->taken);
-    assert_int_equal(read(l->end, &more, 1), 0);
-    close(l->end);
+    assert_int_equal(read(l->end.fd, &more, 1), 0);
+    close(l->end.fd);
     close(l->connection);
 }
 
@@ -103,7 +104,13 @@ static void a_source_does_not_wait_for_the_reader(void **state)
     assert_int_equal(poll(&heard, 1, PATIENCE_MS), 1);
     assert_int_equal(read(l.source, sign, sizeof(sign)), sizeof(sign));
     assert_memory_equal(sign, "sign", sizeof(sign));
-    take(&l, 20 * MIB);
+    while (l.taken < 20 * MIB) {
+        assert_true(spool_has_more(&l.end));
+        take(&l, MIB / 4);
+    }
+    take(&l, l.sent - l.taken);
+    assert_false(spool_has_more(&l.end));
+    assert_true(give(&l, 10 * MIB, PATIENCE_MS));
     take_turns(&l);
     assert_true(give(&l, 5 * MIB, PATIENCE_MS));
     finish(&l);
@@ -144,11 +151,36 @@ static void the_spool_ends_with_its_reader(void **state)
     static struct link l;
     begin(&l, &roomy);
     assert_true(give(&l, 2 * MIB, PATIENCE_MS));
-    close(l.end);
+    close(l.end.fd);
     close(l.connection);
     struct pollfd gone = {.fd = l.source};
     assert_int_equal(poll(&gone, 1, PATIENCE_MS), 1);
     close(l.source);
+}
+
+static bool has_4_mib(void *context, struct bytes more)
+{
+    size_t *size = context;
+    *size += more.size;
+    return *size >= 4 * MIB;
+}
+
+static void what_is_of_no_use_is_dropped_when_the_source_ends(void **state)
+{
+    (void)state;
+    static struct link l;
+    size_t seen = 0;
+    const struct spool_options options = {".", 0, roomy.sign, has_4_mib, &seen};
+    begin(&l, &options);
+    assert_true(give(&l, 4 * MIB, PATIENCE_MS));
+    finish(&l);
+    begin(&l, &options);
+    assert_true(give(&l, 4 * MIB - 1, PATIENCE_MS));
+    close(l.source);
+    struct pollfd gone = {.fd = l.end.fd};
+    assert_int_equal(poll(&gone, 1, PATIENCE_MS), 1);
+    close(l.end.fd);
+    close(l.connection);
 }
 
 int main(void)
@@ -158,6 +190,7 @@ int main(void)
         cmocka_unit_test(without_a_directory_or_room_it_waits),
         cmocka_unit_test(a_file_that_takes_no_more_loses_nothing),
         cmocka_unit_test(the_spool_ends_with_its_reader),
+        cmocka_unit_test(what_is_of_no_use_is_dropped_when_the_source_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
