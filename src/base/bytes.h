@@ -18,8 +18,15 @@ struct bytes {
 
 #define INT64_DIGITS 21 /* "-9223372036854775808" and a NUL */
 
-#define MIN(a, b) ((a) < (b) ? (a) : (b))
-#define MAX(a, b) ((a) > (b) ? (a) : (b))
+/* Each argument is evaluated once. Not for constant expressions. */
+#define MIN(a, b) CHOOSE(<, a, b, __COUNTER__)
+#define MAX(a, b) CHOOSE(>, a, b, __COUNTER__)
+#define CHOOSE(order, a, b, n) CHOOSE_NUMBERED(order, a, b, n)
+#define CHOOSE_NUMBERED(order, a, b, n)                                  \
+    ({                                                                   \
+        const __typeof__(1 ? (a) : (b)) first##n = (a), second##n = (b); \
+        first##n order second##n ? first##n : second##n;                 \
+    })
 #define ARRAY_COUNT(array) (sizeof(array) / sizeof(*(array)))
 #define container_of(pointer, type, member) \
     ((type *)(void *)((char *)(pointer) - offsetof(type, member)))

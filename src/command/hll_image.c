@@ -297,7 +297,7 @@ bool hll_merge(struct bytes value, uint8_t registers[static HLL_REGISTERS])
 {
     if (hll_encoding_of(value) == HLL_DENSE) {
         for (uint32_t i = 0; i < HLL_REGISTERS; i++)
-            registers[i] = MAX(registers[i], dense_get(value.data, i));
+            registers[i] = (uint8_t)MAX(registers[i], dense_get(value.data, i));
         return true;
     }
     uint32_t index = 0;
@@ -312,7 +312,7 @@ bool hll_merge(struct bytes value, uint8_t registers[static HLL_REGISTERS])
             continue;
         }
         for (uint32_t i = 0; i < run.count; i++, index++)
-            registers[index] = MAX(registers[index], run.value);
+            registers[index] = (uint8_t)MAX(registers[index], run.value);
     }
     return !corrupt && index == HLL_REGISTERS;
 }

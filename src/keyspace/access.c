@@ -148,7 +148,7 @@ static uint8_t raised(struct access *a, uint8_t counter)
 {
     if (counter == COUNTER_MAX)
         return counter;
-    const uint32_t above = counter - MIN(counter, ACCESS_NEW_COUNTER);
+    const uint32_t above = (uint32_t)(counter - MIN(counter, ACCESS_NEW_COUNTER));
     return (uint8_t)(counter + prng_chance(&a->chance, 1, above * ACCESS_LOG_FACTOR + 1));
 }
 
