@@ -287,6 +287,7 @@ static void run_reader(struct run *run, struct exec *x, const uint8_t *head)
         reply_error(x, "FOLLOW another reader has taken over, or the cluster follows nobody");
         return;
     }
+    m->follow.reader_node = run->head->origin;
     if (*head == FOLLOW_APPLY) {
         if (get_le64(head + 9) == m->follow.offset)
             apply(run, x, args[1]);

@@ -65,7 +65,9 @@ struct follow {
     char id[FOLLOW_ID_SIZE + 1];
     char host[FOLLOW_HOST_MAX], user[FOLLOW_USER_MAX], password[FOLLOW_SECRET_MAX + 1];
     char problem[FOLLOW_PROBLEM_MAX]; /* empty: there is a connection */
-    bool has_backlog; /* the reader had more than it sent last; a hint, not in the row */
+    /* Hints, not in the row: */
+    uint64_t reader_node; /* that sent the last batch; 0: unknown */
+    bool has_backlog;     /* its reader had more */
 };
 
 /* false: no such row was ever written. */

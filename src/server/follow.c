@@ -10,12 +10,13 @@
 #include "machine/follow.h"
 #include "resp/resp_write.h"
 #include "server/local.h"
+#include "server/node.h"
 #include "server/route.h"
 
 #define PAUSE_MIN_US 1000000 /* after a reader that ended */
 #define PAUSE_MAX_US 60000000
-#define COPY_PATIENCE_US 20000000 /* with a reader that makes no progress */
-#define BACKLOG_PATIENCE_US 3000000
+#define PATIENCE_US 1000000       /* with another node's reader that makes no progress */
+#define LONG_PATIENCE_US 20000000 /* if a copy or a backlog would be lost with it */
 
 /* --- the reader ------------------------------------------------------------------------------- */
 
@@ -38,23 +39,24 @@ static bool should_run(struct server *s)
 static void note_progress(struct server *s)
 {
     struct follower *f = &s->follower;
-    const uint64_t offset = follow_source(s)->offset;
-    if (f->has_seen && offset != f->seen_offset)
+    if (follow_source(s)->offset != f->seen_offset)
         f->moved_us = s->now_us;
-    f->has_seen = true;
-    f->seen_offset = offset;
+    f->seen_offset = follow_source(s)->offset;
 }
 
-/* Whether the reader that has the state's number, on whichever node, is better left alone. */
-static bool reader_is_busy(struct server *s)
+/* Whether the reader that sent last is left alone: by the leader, or by its node that leads no
+ * more. */
+static bool reader_stays(struct server *s)
 {
     const struct follow *source = follow_source(s);
-    const struct follower *f = &s->follower;
-    if (!follows(s) || source->problem[0] != '\0' || f->moved_us == 0 || f->run == source->run)
+    const uint64_t quiet_us = s->now_us - s->follower.moved_us;
+    if (!follows(s) || source->problem[0] != '\0' || source->reader_node == 0)
         return false;
-    const uint64_t quiet_us = s->now_us - f->moved_us;
-    return source->phase == FOLLOW_COPIES ? quiet_us < COPY_PATIENCE_US
-                                          : source->has_backlog && quiet_us < BACKLOG_PATIENCE_US;
+    if (source->reader_node == node_id(s->node))
+        return s->follower.child.pid != 0 && quiet_us < LONG_PATIENCE_US;
+    const bool has_much = source->phase == FOLLOW_COPIES || source->has_backlog;
+    return should_run(s) && shard_relays_to(s->shard, source->reader_node) &&
+           quiet_us < (has_much ? LONG_PATIENCE_US : PATIENCE_US);
 }
 
 static void start(struct server *s)
@@ -115,7 +117,7 @@ void follow_cron(struct server *s)
     }
     if (follows(s))
         note_progress(s);
-    if (reader_is_busy(s))
+    if (reader_stays(s))
         return;
     if (!should_run(s)) {
         child_end(s, &f->child);

@@ -3,11 +3,9 @@
  *   leader: cron -> starts a reader (import/follower.h), a process of its own, at one end of a pair
  *           of sockets; the other end is a connection whose requests go into the log as REQ_FOLLOW
  *
- * A node that leads no more ends its reader; what that one has sent counts or does not, as the
- * state says, and the next leader's goes on from there. But a reader in a copy, or with a backlog in
- * its spool, holds what the source would not send again: it stays while it makes progress, and the
- * next leader waits. One that ends early is followed by a pause, longer each time while nothing new
- * comes. */
+ * A new reader goes on where the state says, if the source still has what was written since; a
+ * copy begins anew. So a reader stays on its node while it makes progress, whoever leads. One that
+ * ends early is followed by a pause, longer each time while nothing new comes. */
 
 #ifndef SERVER_FOLLOW_H
 #define SERVER_FOLLOW_H
@@ -28,8 +26,7 @@ struct follower {
     uint64_t next_us;  /* not before: the last one ended early */
     uint64_t pause_us; /* grows while nothing new comes */
     uint64_t offset, run; /* of the source, when the last one ended */
-    bool has_seen;
-    uint64_t seen_offset, moved_us; /* when that last changed; 0: not since this node is ready */
+    uint64_t seen_offset, moved_us; /* the source's at the last look, and when it changed */
 };
 
 /* Starts or ends it, as it has to be. */

@@ -318,8 +318,9 @@ def a_copy_and_its_backlog_outlast_hand_overs() -> None:
         wait_until(lambda: is_connected(second), "the cluster does not follow")
         hand_over(third)
         wait_until(lambda: has_all(third, source), "the cluster does not come to the end of the stream")
+        wait_until(lambda: readers()[2] == 1, "the leader does not take over from a reader that has nothing to do")
         source.client.call("SET", "last", 1)
-        wait_until(lambda: readers()[2] == 1 and third.call("GET", "last") == b"1", "the leader does not take over")
+        wait_until(lambda: third.call("GET", "last") == b"1", "the leader does not go on")
         assert "sync_full:1\r" in told_by(source, "INFO", "stats"), readers()
         assert third.call("GET", "counter") == source.client.call("GET", "counter")
 
