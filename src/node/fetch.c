@@ -277,7 +277,7 @@ static void fetch_row(void *context, struct bytes key)
         if (*place == NULL) /* else it is left to its entry */
             begin(search, key, place);
     } else if (*awaited.rows < (uint32_t)ROWS_FIRST << 2 * search->pass &&
-               (awaited.reads != NULL || !take_over(search, key))) {
+               (!is_for_entry(awaited) || !take_over(search, key))) {
         begin(search, key, NULL);
     }
 }
@@ -350,6 +350,18 @@ bool fetch_if_quick(struct shard *s, struct bytes key, uint32_t *found)
 void fetch_ahead(struct shard *s, struct bytes key, struct awaited awaited)
 {
     begin(&(struct search){.shard = s, .awaited = awaited}, key, NULL);
+}
+
+void shard_fetch(struct shard *s, const struct request *request)
+{
+    struct search search = {.shard = s, .awaited = {&s->fetches.host_rows, .is_ahead = true}};
+    if (fetch_may_begin(s))
+        machine_tell_missing(s->machine, request, &(struct missing_rows){fetch_row, &search});
+}
+
+bool shard_is_fetching(const struct shard *s)
+{
+    return s->fetches.host_rows > 0;
 }
 
 uint32_t fetch_for_expiry(struct shard *s, struct expire_look look)

@@ -132,6 +132,11 @@ uint64_t shard_read_batch(const struct shard *s);
  * word for it (lease.h). */
 bool shard_is_current(const struct shard *s);
 
+/* For what the host reads from shard_keyspace() itself: the named rows of this read are brought into
+ * memory, for 256 rows at a time. A turn follows when they have come. */
+void shard_fetch(struct shard *s, const struct request *request);
+bool shard_is_fetching(const struct shard *s);
+
 /* Whether more requests are taken. Where room does not come for quorum-wait-ms, nobody is kept
  * waiting for it: requests are to be refused, which were not executed then. */
 enum shard_room {

@@ -41,6 +41,7 @@ struct fetches {
     uint32_t busy_count, idle_count, skipped;
     struct fetch *early[512]; /* for writes that are not committed yet, by the hash of their key */
     uint32_t early_writes;    /* so many more are looked at when they come */
+    uint32_t host_rows;       /* under way for shard_fetch() */
     struct buf value;
     struct sleeps sleeps;
     uint64_t count;
@@ -338,7 +339,7 @@ static inline uint64_t fetch_entry_rows(const struct shard *s) /* under way */
 struct awaited {
     uint32_t *rows;      /* counts the jobs of an entry, or of reads; NULL: nobody waits yet */
     struct batch *reads; /* NULL: an entry, or: */
-    bool is_ahead;       /* a write that is not in the log yet (prepare.c) */
+    bool is_ahead;       /* a write that is not in the log yet (prepare.c), or the host */
 };
 /* Here and now. false: reads sleep, or too many rows were found so for one request. */
 bool fetch_if_quick(struct shard *s, struct bytes key, uint32_t *found);

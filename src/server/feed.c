@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/panic.h"
 #include "command/rdb.h"
@@ -14,9 +15,11 @@
 #include "server/pending.h"
 #include "server/rdb_transfer.h"
 
-#define KEYS_BYTES_MAX ((size_t)256 << 20) /* of changed keys that wait for one replica */
+#define KEYS_BYTES_MAX ((size_t)384 << 20) /* of changed keys that wait for one replica */
 #define UNSENT_MAX ((size_t)1 << 20)       /* bytes: beyond, its connection is left to catch up */
 #define BYTES_PER_US 20 /* at most so many are written: a large value does not take all our time */
+#define SLICE_US 1000 /* of one turn */
+#define FETCH_KEYS 128
 #define LINE_US 1000000 /* signs of life while the file is written */
 #define PING_US 10000000
 
@@ -27,7 +30,9 @@ struct feed {
     struct conn *conn;
     enum feed_state state;
     struct dict keys;       /* changed, and not sent since */
+    struct queue fetched, unfetched; /* the same, oldest first */
     size_t keys_bytes;
+    size_t multi_bytes;     /* of the transaction that is open; 0: none is */
     bool flushed[DATABASES_MAX];
     bool is_flushed, is_lost; /* some of them; it has to begin anew */
     bool has_selected;
@@ -40,6 +45,7 @@ struct feed {
 
 struct changed_key {
     struct dict_node node;
+    struct queue_node order;
     uint32_t size;
     uint8_t name[]; /* db:1 key */
 };
@@ -56,10 +62,11 @@ static void note(struct feed *f, struct bytes name)
 {
     if (dict_find(&f->keys, name) != NULL)
         return;
-    struct changed_key *key = xmalloc(sizeof(*key) + name.size);
+    struct changed_key *key = xcalloc(1, sizeof(*key) + name.size);
     key->size = (uint32_t)name.size;
     memcpy(key->name, name.data, name.size);
     dict_add(&f->keys, &key->node);
+    queue_push_back(&f->unfetched, &key->order);
     f->keys_bytes += sizeof(*key) + name.size;
     f->is_lost = f->is_lost || f->keys_bytes > KEYS_BYTES_MAX;
 }
@@ -68,6 +75,7 @@ static void forget(struct feed *f, struct dict_node *node)
 {
     struct changed_key *key = container_of(node, struct changed_key, node);
     dict_remove(&f->keys, node);
+    queue_remove(&key->order);
     f->keys_bytes -= sizeof(*key) + key->size;
     free(key);
 }
@@ -201,33 +209,85 @@ static void put_functions(struct server *s, struct feed *f, struct buf *out)
     take_functions_mark(s, f);
 }
 
+static bool has_time(uint64_t until_us)
+{
+    return clock_boot_us() < until_us;
+}
+
+static void fetch_keys(struct server *s, struct feed *f, uint64_t until_us)
+{
+    for (int i = 0; i < FETCH_KEYS && !queue_is_empty(&f->unfetched) && has_time(until_us); i++) {
+        struct queue_node *node = queue_pop_front(&f->unfetched);
+        const struct bytes name = name_of(&container_of(node, struct changed_key, order)->node);
+        const struct bytes args[] = {BYTES("GET"), bytes_from(name, 1)};
+        queue_push_back(&f->fetched, node);
+        shard_fetch(s->shard, &(struct request){.kind = REQ_COMMAND, .db = *bytes_data(name),
+                                                .args = args, .arg_count = ARRAY_COUNT(args)});
+    }
+}
+
 /* Read as clients read: a key that is due is gone. */
-static void put_changes(struct server *s, struct feed *f, struct buf *out)
+static void put_fetched(struct server *s, struct feed *f, uint64_t until_us, struct buf *out)
 {
     struct keyspace *k = shard_keyspace(s->shard);
-    const size_t begun = out->size;
-    struct dict_node *node = dict_first(&f->keys), *next;
-    put_word(out, "MULTI");
-    put_flushes(f, out);
-    put_functions(s, f, out);
+    struct queue_node *node;
     keyspace_read_begin(k, keyspace_applied(k).clock_ms);
-    for (; node != NULL && out->size - begun < UNSENT_MAX; node = next) {
-        next = dict_next(&f->keys, node);
-        put_key(s, f, name_of(node), out);
-        forget(f, node);
+    while ((node = queue_first(&f->fetched)) != NULL && f->multi_bytes < UNSENT_MAX) {
+        struct dict_node *key = &container_of(node, struct changed_key, order)->node;
+        const size_t before = out->size;
+        put_key(s, f, name_of(key), out);
+        forget(f, key);
+        f->multi_bytes += out->size - before;
+        if (!has_time(until_us))
+            break;
     }
     keyspace_read_end(k);
-    put_word(out, "EXEC");
+}
+
+static bool has_changes(struct server *s, const struct feed *f)
+{
+    return f->keys.count > 0 || f->is_flushed || functions_changed(s, f);
+}
+
+/* A transaction may take several turns: what changes meanwhile is sent again before its end. */
+static void put_changes(struct server *s, struct feed *f, struct buf *out)
+{
+    const size_t begun = out->size;
+    const uint64_t until_us = clock_boot_us() + SLICE_US;
+    if (f->multi_bytes == 0) {
+        put_word(out, "MULTI");
+        f->multi_bytes = out->size - begun;
+    }
+    put_flushes(f, out);
+    put_functions(s, f, out);
+    do {
+        if (queue_is_empty(&f->fetched))
+            fetch_keys(s, f, until_us);
+        if (shard_is_fetching(s->shard))
+            break;
+        put_fetched(s, f, until_us, out);
+    } while (f->keys.count > 0 && f->multi_bytes < UNSENT_MAX && has_time(until_us));
+    if (f->keys.count == 0 || f->multi_bytes >= UNSENT_MAX) {
+        put_word(out, "EXEC");
+        f->multi_bytes = 0;
+    }
     f->next_us = s->now_us + (out->size - begun) / BYTES_PER_US;
+}
+
+/* Not while it waits for its connection or the readers: they bring a turn. */
+static bool can_send(struct server *s, const struct feed *f)
+{
+    return f->state == FEED_STREAMS && f->conn->out.size <= UNSENT_MAX &&
+           !shard_is_fetching(s->shard);
 }
 
 static void stream(struct server *s, struct feed *f)
 {
     struct buf *out = &f->conn->out;
     const size_t before = out->size;
-    if (before > UNSENT_MAX || s->now_us < f->next_us)
+    if (s->now_us < f->next_us)
         return;
-    if (f->keys.count > 0 || f->is_flushed || functions_changed(s, f))
+    if (has_changes(s, f))
         put_changes(s, f, out);
     else if (s->now_us - f->sign_us > PING_US)
         put_word(out, "PING");
@@ -237,12 +297,12 @@ static void stream(struct server *s, struct feed *f)
     conn_note_output(f->conn);
 }
 
-static void turn(struct server *s, struct feed *f)
+static uint64_t turn(struct server *s, struct feed *f)
 {
     struct conn *c = f->conn;
     if (f->is_lost || f->installs != s->status.installs || follow_source(s) != NULL) {
         conn_close(c, "a replica has to begin anew");
-        return;
+        return UINT64_MAX;
     }
     if (f->state == FEED_SAVES && s->now_us - f->sign_us > LINE_US) {
         buf_append_string(&c->out, "\n");
@@ -253,19 +313,22 @@ static void turn(struct server *s, struct feed *f)
         log_info("client", "a replica has the data, and follows", "addr=%s", c->address);
         f->state = FEED_STREAMS;
     }
-    if (f->state == FEED_STREAMS)
+    if (can_send(s, f))
         stream(s, f);
+    return can_send(s, f) && f->keys.count > 0 ? f->next_us : UINT64_MAX;
 }
 
-void feeds_turn(struct server *s)
+uint64_t feeds_turn(struct server *s)
 {
+    uint64_t due_us = UINT64_MAX;
     struct queue_node *node = queue_first(&s->feeds), *next;
     for (; node != NULL; node = next) {
         next = queue_next(&s->feeds, node);
         struct feed *f = container_of(node, struct feed, node);
         if (f->conn->state != CONN_CLOSED)
-            turn(s, f);
+            due_us = MIN(due_us, turn(s, f));
     }
+    return due_us;
 }
 
 /* --- its begin and its end -------------------------------------------------------------------- */
@@ -290,6 +353,8 @@ void feed_begin(struct server *s, struct conn *c, struct exec *x)
     }
     struct feed *f = xcalloc(1, sizeof(*f));
     dict_init(&f->keys, name_of);
+    queue_init(&f->fetched);
+    queue_init(&f->unfetched);
     f->conn = c;
     f->installs = s->status.installs;
     f->sign_us = f->heard_us = s->now_us;

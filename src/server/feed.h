@@ -5,7 +5,10 @@
  * What is sent of a key is the value that it has: several changes between two turns count once. So
  * the file and the stream need no common point; what was changed since PSYNC was said is sent
  * again, and does no harm. Between two transactions the replica is as this node was at one moment,
- * unless more had changed than goes into one. */
+ * unless more had changed than goes into one.
+ *
+ * After a long save millions of keys have changed, most of them only on the disk by now. They go
+ * oldest first, in slices of time, behind the readers that fetch them. */
 
 #ifndef SERVER_FEED_H
 #define SERVER_FEED_H
@@ -22,8 +25,8 @@ void feed_acknowledged(struct conn *c, uint64_t offset);
 /* What the shard applies, in its order. */
 void feeds_changed(struct server *s, uint32_t db, struct bytes key);
 void feeds_flushed(struct server *s, const struct exec *x, int64_t db);
-/* Sends it, between two entries. */
-void feeds_turn(struct server *s);
+/* Sends it, between two entries. Returns when it is due again, in boot_us. */
+uint64_t feeds_turn(struct server *s);
 void feed_free(struct feed *f); /* NULL: nothing */
 
 /* "slave0:ip=...": appended for each, numbered from first on. Returns how many there are. */

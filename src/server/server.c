@@ -348,7 +348,7 @@ uint64_t server_turn(struct server *s)
     if (s->shard != NULL) {
         due_us = MIN(due_us, shard_turn(s->shard));
         look_at_shard(s);
-        feeds_turn(s);
+        due_us = MIN(due_us, feeds_turn(s));
     }
     confirms_turn(s);
     due_us = MIN(due_us, pending_turn(s));

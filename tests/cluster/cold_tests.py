@@ -4,11 +4,13 @@ import functools
 import os
 import random
 import select
+import signal
 import time
 from typing import Callable, Iterator
 
 import samples
 from avow import Client, Cluster, Node, ReplyError, Skipped
+from import_tests import Source, sources
 from shim import DELAY, READ, BadDisk
 from snapshot_tests import wait_for
 
@@ -414,7 +416,25 @@ def all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on() -> None:
         cluster.check_logs()
 
 
-TESTS = [the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_are_rehearsed_by_the_readers,
+def the_readers_fetch_the_keys_that_a_replica_lacks() -> None:
+    with slow_node(lambda client: None) as node, Source(sources()[0], "--replicaof", "%s %d" % node.address) as replica:
+        client, count = Client(node.address), 4 * ROWS
+
+        def resume() -> None:
+            replica.process.send_signal(signal.SIGCONT)
+            wait_for("the replica stays behind", lambda: replica.client.call("GET", "key:%d" % (count - 1)) is not None)
+
+        wait_for("the replica does not follow", lambda: b"master_link_status:up" in replica.client.call("INFO"))
+        replica.process.send_signal(signal.SIGSTOP)
+        pipeline(client, [["SET", "key:%d" % i, value(i)] for i in range(count)])
+        client.call("DEBUG", "RELOAD")
+        let_readers_rest(node, 0.3)
+        is_fetched(node, "the feed", resume)
+        assert pipeline(replica.client, [["GET", "key:%d" % i] for i in range(count)]) == [value(i) for i in range(count)]
+
+
+TESTS = [the_readers_fetch_the_keys_that_a_replica_lacks,
+         the_data_loop_leaves_cold_rows_to_the_readers, walks_in_large_objects_are_rehearsed_by_the_readers,
          keys_that_scripts_and_sort_find_are_left_to_the_readers, a_rehearsed_script_may_call_any_command,
          walks_of_writes_are_rehearsed_by_the_readers, others_go_on_beside_a_small_write_that_waits_for_the_disk,
          members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on,

@@ -117,6 +117,18 @@ bool shard_write(struct shard *s, const struct request *request, struct reply_sl
     return note(request, slot, false);
 }
 
+void shard_fetch(struct shard *s, const struct request *request)
+{
+    (void)s;
+    (void)request;
+}
+
+bool shard_is_fetching(const struct shard *s)
+{
+    (void)s;
+    return false;
+}
+
 bool shard_prepare(struct shard *s, const struct request *request, const struct write_source *by)
 {
     (void)s;
