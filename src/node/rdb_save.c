@@ -16,6 +16,7 @@
 #define RDB_SAVE_ID_BIT ((uint64_t)1 << 62) /* its checkpoints are not those of others */
 #define RDB_SAVE_FLUSH_US UINT64_C(30000000)
 #define RDB_SAVE_CACHE_BYTES ((size_t)1 << 20)
+#define RDB_SAVE_SYNC_BYTES ((uint64_t)4 << 20) /* a sync of the log may wait for so much */
 #define CANCELLED "the save was cancelled"
 
 /* --- in the workers --------------------------------------------------------------------------- */
@@ -55,6 +56,8 @@ static bool write_piece(void *context, struct bytes piece)
     if (r->status == STATUS_OK)
         r->status = disk_write(disk, r->part, r->bytes, piece, &r->error);
     r->bytes += piece.size;
+    if (r->status == STATUS_OK && r->bytes % RDB_SAVE_SYNC_BYTES < piece.size)
+        r->status = disk_sync(disk, r->part, &r->error);
     return r->status == STATUS_OK;
 }
 

@@ -15,6 +15,8 @@ from typing import Any
 
 from avow import Client, Cluster, ReplyError, Skipped
 from memory_tests import resident_mb
+from shim import HANG, SYNC, BadDisk
+from snapshot_tests import wait_for
 
 IMPORT = os.environ.get("AVOW_IMPORT", "./avow-import")
 LIBRARY = "#!lua name=lib\nredis.register_function('twice', function(k, a) return a[1] * 2 end)"
@@ -316,6 +318,24 @@ def a_save_holds_neither_all_keys_nor_a_large_one_in_memory() -> None:
             assert is_same
 
 
+def a_save_leaves_little_for_one_sync() -> None:
+    """Syncs of the log would wait behind it."""
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        disk, part = BadDisk(node), os.path.join(node.home, "dump.rdb.part")
+        cluster.form()
+        for i in range(200):
+            node.call("SET", i, os.urandom(100000))
+        disk.set(HANG, SYNC, "dump.rdb.part")
+        node.call("BGSAVE")
+        wait_for("nothing is written", lambda: os.path.exists(part) and os.path.getsize(part) >= 4 << 20)
+        time.sleep(0.3)
+        size = os.path.getsize(part)
+        disk.heal()
+        assert size < 6 << 20, size
+        wait_for("the save does not end", lambda: os.path.exists(os.path.join(node.home, "dump.rdb")))
+
+
 def redis_cli_copies_the_data_as_a_file() -> None:
     program, cli = sources()[0], shutil.which("redis-cli")
     if cli is None:
@@ -388,7 +408,8 @@ def users_of_an_acl_file_arrive() -> None:
             assert str(e).startswith("NOPERM"), e
 
 
-TESTS = [a_dump_file_arrives_whole_and_again_changes_nothing, an_append_only_directory_arrives,
+TESTS = [a_save_leaves_little_for_one_sync,
+         a_dump_file_arrives_whole_and_again_changes_nothing, an_append_only_directory_arrives,
          a_server_that_runs_is_followed_until_the_cut_over, a_server_that_forbids_psync_is_scanned,
          damaged_files_are_named_before_a_key_is_sent, a_saved_file_is_loaded_by_redis,
          a_save_holds_neither_all_keys_nor_a_large_one_in_memory,
