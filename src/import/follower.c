@@ -41,6 +41,7 @@ struct follower {
     uint64_t phase;
     uint32_t db;
     bool has_selected;
+    bool catches_up; /* with what was written during the copy */
     uint64_t acked_us, heard_us;
 };
 
@@ -161,6 +162,7 @@ static bool copy_all(struct follower *f)
         return stop(f, "%s", "the source ended the connection before it sent its data");
     if (!place(f, FOLLOW_COPIES, "", 0))
         return false;
+    f->catches_up = true;
     add_command(f, flush, ARRAY_COUNT(flush));
     add_command(f, forget, ARRAY_COUNT(forget));
     return psync_read_rdb(&f->in, &f->answer, &visitor) &&
@@ -193,6 +195,10 @@ static bool rest(struct follower *f, bool in_multi)
     struct pollfd leader = {.fd = PARENT_FD, .events = POLLIN};
     if ((!in_multi && !flush_batch(f)) || !delivery_finish(&f->log))
         return false;
+    if (f->catches_up && !in_multi) {
+        f->catches_up = false;
+        return place(f, FOLLOW_STREAMS, f->answer.id, f->log.sent);
+    }
     if (poll(&leader, 1, 0) != 0)
         return stop(f, "%s", "the node ended the connection");
     return wait_for_more(f) || clock_boot_us() - f->heard_us < SILENCE_US ||

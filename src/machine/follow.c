@@ -161,7 +161,7 @@ static void place(struct machine *m, const struct bytes *args)
     struct follow *f = &m->follow;
     if (f->phase != FOLLOW_STREAMS) /* a source says anew which database is selected */
         f->db = 0;
-    f->has_backlog = f->phase == FOLLOW_COPIES;
+    f->has_backlog = f->catches_up = f->phase == FOLLOW_COPIES;
     f->phase = *bytes_data(args[1]);
     f->offset = get_le64(args[3].data);
     take_text(f->id, args[2]);
@@ -255,6 +255,7 @@ static void apply(struct run *run, struct exec *x, struct bytes commands)
     source.settings.maxmemory = 0;
     if (commands.size > 0)
         m->follow.has_backlog = commands.size >= FOLLOW_BATCH_SIZE;
+    m->follow.catches_up &= m->follow.has_backlog;
     arena_init(&source.arena);
     keyspace_set_due(m->keyspace, DUE_STAYS);
     while (commands.size > 0) {

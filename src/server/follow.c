@@ -142,13 +142,15 @@ bool follow_info(struct server *s, struct buf *to)
     if (f == NULL)
         return false;
     const bool streams = f->phase == FOLLOW_STREAMS;
+    const bool syncs = f->phase == FOLLOW_COPIES || f->catches_up;
     const unsigned long long offset = streams ? f->offset : 0;
     const uint64_t next_us = s->follower.next_us; /* the leader knows */
     bool is_secure;
     const char *host = follow_host(f->host, &is_secure);
     buf_printf(to, "role:slave\r\nmaster_host:%s\r\nmaster_port:%u\r\nmaster_link_status:%s\r\n"
                    "master_link_tls:%d\r\n",
-               host, f->port, streams && f->problem[0] == '\0' ? "up" : "down", is_secure);
+               host, f->port, streams && !syncs && f->problem[0] == '\0' ? "up" : "down",
+               is_secure);
     if (f->problem[0] != '\0')
         buf_printf(to, "master_link_problem:%s\r\n", f->problem);
     if (s->follower.child.pid == 0 && next_us > s->now_us)
@@ -157,7 +159,7 @@ bool follow_info(struct server *s, struct buf *to)
     buf_printf(to, "master_sync_in_progress:%d\r\nslave_read_repl_offset:%llu\r\n"
                    "slave_repl_offset:%llu\r\nslave_priority:100\r\nslave_read_only:1\r\n"
                    "replica_announced:1\r\n",
-               f->phase == FOLLOW_COPIES, offset, offset);
+               syncs, offset, offset);
     return true;
 }
 

@@ -204,7 +204,7 @@ def a_stock_replica_comes_to_the_same_data() -> None:
 def strict_source(program: str, *options: str) -> Iterator[Source]:
     """It drops a replica that leaves 8 MB with it, or is silent for 3 s. Its RDB is more than sockets hold."""
     with Source(program, "--client-output-buffer-limit", "replica 8mb 0 0", "--repl-timeout", "3",
-                "--repl-diskless-sync-delay", "0", *options) as source:
+                "--repl-diskless-sync-delay", "1", *options) as source:
         for i in range(30):
             source.client.call("SET", "large:%d" % i, os.urandom(1 << 20))
         yield source
@@ -236,8 +236,13 @@ def write_while_a_node_stands_still(node: Node, source: Source) -> None:
         return int(told_by(source, "CLIENT", "LIST", "TYPE", "replica").split(" omem=")[1].split()[0]) < 4 << 20
 
     with standing_still(node, source):
+        wait_until(lambda: "state=online" in told_by(source, "INFO", "replication"), "the copy is not taken", 20)
         overload(source, is_taken)
-        time.sleep(4.5)
+        time.sleep(4.2)
+    end = time.monotonic() + 60
+    while (told := node.info("replication")).get("master_link_status") == "down":
+        assert time.monotonic() < end, told
+    assert int(told.get("slave_repl_offset", 24 << 20)) >= 24 << 20, "the link is up before the cluster has caught up"
     source.client.call("SET", "last", 1)
     wait_until(lambda: node.call("GET", "last") == b"1", "the cluster does not come to the end of the stream")
     stats = told_by(source, "INFO", "stats")
@@ -315,7 +320,7 @@ def a_copy_and_its_backlog_outlast_hand_overs() -> None:
         hand_over(second)
         subprocess.run(["redis-benchmark", "-p", str(source.address[1]), "-n", "1500000", "-P", "200", "-c", "2", "INCR", "counter"],
                        stdout=subprocess.DEVNULL, check=True)
-        wait_until(lambda: is_connected(second), "the cluster does not follow")
+        wait_until(lambda: second.info("replication")["slave_repl_offset"] != "0", "the copy does not end")
         hand_over(third)
         wait_until(lambda: has_all(third, source), "the cluster does not come to the end of the stream")
         wait_until(lambda: readers()[2] == 1, "the leader does not take over from a reader that has nothing to do")
