@@ -1,4 +1,4 @@
-/* spool.h -- takes what a source sends as fast as it comes, and keeps it in a file until it is read.
+/* spool.h -- takes what a source sends as fast as it comes, and keeps it in a file until its turn.
  *
  * A source holds all writes in memory that a replica has not taken, and drops the replica beyond
  * client-output-buffer-limit (256 MB, or 64 MB for a minute). A cluster takes a copy more slowly

@@ -68,7 +68,7 @@ struct follow {
     /* Hints, not in the row: */
     uint64_t reader_node; /* that sent the last batch; 0: unknown */
     bool has_backlog;     /* its reader had more */
-    bool catches_up;      /* with what was written during the copy; until a PLACE or a short batch */
+    bool catches_up;      /* with the writes during the copy; until a PLACE or a short batch */
 };
 
 /* false: no such row was ever written. */

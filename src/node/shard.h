@@ -132,8 +132,8 @@ uint64_t shard_read_batch(const struct shard *s);
  * word for it (lease.h). */
 bool shard_is_current(const struct shard *s);
 
-/* For what the host reads from shard_keyspace() itself: the named rows of this read are brought into
- * memory, for 256 rows at a time. A turn follows when they have come. */
+/* For what the host reads from shard_keyspace() itself: the named rows of this read are brought
+ * into memory, for 256 rows at a time. A turn follows when they have come. */
 void shard_fetch(struct shard *s, const struct request *request);
 bool shard_is_fetching(const struct shard *s);
 

@@ -47,7 +47,7 @@ static struct conn *cannot(const char *task, int error)
     return NULL;
 }
 
-/* The first process of a container inherits the sidecars (import/sidecar.h) of children that ended. */
+/* A container's first process inherits the sidecars (import/sidecar.h) of children that ended. */
 static void reap_orphans(void)
 {
     while (getpid() == 1 && waitpid(-1, NULL, WNOHANG) > 0)
