@@ -69,13 +69,28 @@ static bool open_file(struct spool *s)
     return s->file >= 0 && unlink(path) == 0;
 }
 
+static void give_up(struct spool *s, const char *why)
+{
+    fprintf(stderr, "what the source sent cannot be read from %s: %s\n", s->o->dir, why);
+    s->is_unwanted = true;
+}
+
+/* Pages that the disk has not taken may be read back as zeros, and the stream has no checksum. The
+ * system tells of that once, to any call that waits for a part of the file. */
+static void await_written(struct spool *s, off_t from, off_t size)
+{
+    if (sync_file_range(s->file, from, size, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 &&
+        (errno == EIO || errno == ENOSPC || errno == EDQUOT))
+        give_up(s, strerror(errno));
+}
+
 /* A sync of the node's log would wait for all that is unwritten on its disk. */
 static void write_back(struct spool *s)
 {
     if (s->end - s->written < STEP_SIZE)
         return;
     if (s->written > 0)
-        sync_file_range(s->file, 0, s->written, SYNC_FILE_RANGE_WAIT_BEFORE);
+        await_written(s, 0, s->written);
     sync_file_range(s->file, s->written, s->end - s->written, SYNC_FILE_RANGE_WRITE);
     s->written = s->end;
 }
@@ -113,11 +128,10 @@ static void read_back(struct spool *s)
     const size_t size = MIN((size_t)(s->end - s->begin), CHUNK_SIZE);
     const ssize_t done = pread(s->file, s->oldest.data, size, s->begin);
     if (done <= 0) {
-        fprintf(stderr, "what the source sent cannot be read from %s: %s\n", s->o->dir,
-                done < 0 ? strerror(errno) : "the file is too short");
-        s->is_unwanted = true;
+        give_up(s, done < 0 ? strerror(errno) : "the file is too short");
         return;
     }
+    await_written(s, s->begin, done);
     s->oldest.begin = 0;
     s->oldest.end = (size_t)done;
     s->begin += done;
