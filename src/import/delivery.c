@@ -50,9 +50,9 @@ static redisReply *take_reply(struct delivery *d)
     return reply;
 }
 
-static void skip_replies(struct delivery *d, size_t left)
+static void skip_replies(struct delivery *d)
 {
-    while (d->replies_due > left)
+    while (d->replies_due > 0)
         freeReplyObject(take_reply(d));
 }
 
@@ -98,7 +98,7 @@ static bool ask_position(struct delivery *d, uint64_t position)
 static enum outcome send_again(struct delivery *d)
 {
     bool was_given_up = false;
-    skip_replies(d, 0);
+    skip_replies(d);
     poll(NULL, 0, AGAIN_MS);
     for (size_t i = 0, at = 0; i < d->count; at += d->sizes[i++]) {
         const struct bytes batch = bytes_of(buf_data(&d->held) + at, d->sizes[i]);
@@ -195,5 +195,5 @@ void delivery_tell_problem(struct delivery *d, const char *problem)
 {
     const struct bytes text = bytes_of(problem, MIN(strlen(problem), FOLLOW_PROBLEM_MAX - 1));
     if (d->node->err == 0 && send_request(d, FOLLOW_PROBLEM, d->sent, &text, 1))
-        skip_replies(d, 0);
+        skip_replies(d);
 }
