@@ -30,8 +30,9 @@ static const char help[] =
     "  --version, --help\n"
     "\n"
     "Passwords that an address does not have are taken from REDISCLI_AUTH (source) and AVOW_AUTH\n"
-    "(node). A second run goes on where the first one ended. Exit status: 0 all is there, 1 it\n"
-    "failed, 2 something differs, was refused or left out.\n";
+    "(node). A second run goes on where the first one ended; after commands of an AOF or of\n"
+    "--follow it needs an empty cluster. Exit status: 0 all is there, 1 it failed, 2 something\n"
+    "differs, could not be compared, was refused or left out.\n";
 
 struct arguments {
     const char *source, *users;
@@ -160,6 +161,7 @@ static int run(const struct arguments *a)
     }
     progress_end(&progress, target_done(target));
     const bool all_well = target_report(target);
+    const bool has_replayed = target_has_replayed(target);
     if (right && a->users != NULL) {
         right = import_users(a->users, &a->target.address, &users, &e);
         printf("users: %llu\n", (unsigned long long)users);
@@ -167,7 +169,10 @@ static int run(const struct arguments *a)
     target_free(target);
     if (!right) {
         failed(&e);
-        fprintf(stderr, "What is told above is done; run it again to go on.\n");
+        fputs(has_replayed ? "Commands of the source were run, and a second run cannot go on behind "
+                             "them: remove what has arrived (FLUSHALL), then run it again.\n"
+                           : "What is told above is done; run it again to go on.\n",
+              stderr);
         return 1;
     }
     return all_well ? 0 : 2;

@@ -25,7 +25,7 @@
 #define SOURCE_DATABASES_MAX 65536
 #define SAMPLE 64            /* one key of so many is compared */
 #define NAMES_TOLD 10        /* of keys that differ, by kind */
-#define PATIENCE_US 60000000 /* without one reply that helps */
+#define PATIENCE_US 60000000 /* from the first failure on, without one reply that helps */
 #define PAUSE_US 200000
 
 enum sent { SENT_SELECT, SENT_RESTORE, SENT_DUMP, SENT_COMMAND };
@@ -38,6 +38,8 @@ struct request {
     bool again;     /* it may have been executed already */
     bool was_there; /* DUMP: the key was there before us */
     uint64_t expire_ms;
+    uint64_t pauses;   /* of the target, when it was sent */
+    size_t size;       /* as it was sent */
     struct bytes name; /* one piece of memory with the payload, owned */
     struct bytes payload;
 };
@@ -60,8 +62,9 @@ struct target {
     uint64_t bulk_max; /* bytes of an argument that it takes */
     struct db_counts *dbs;
     uint32_t db_count;
-    uint64_t done, libraries, libraries_differ, commands, compared, differ, told;
-    uint64_t helped_us; /* when a reply last helped */
+    uint64_t done, libraries, libraries_differ, commands, compared, differ, not_compared, told;
+    uint64_t fails_since_us; /* 0: the last reply helped */
+    uint64_t pauses;
     struct error error;
 };
 
@@ -120,7 +123,10 @@ static bool put(struct target *t, const struct request *r, struct bytes request)
     CHECK(t->lane->count < WINDOW);
     if (redisAppendFormattedCommand(t->lane->c, request.data, request.size) != REDIS_OK)
         return give_up(t, "cannot send", t->lane->c->errstr);
-    t->lane->window[(t->lane->first + t->lane->count++) % WINDOW] = *r;
+    struct request *waiting = &t->lane->window[(t->lane->first + t->lane->count++) % WINDOW];
+    *waiting = *r;
+    waiting->pauses = t->pauses;
+    waiting->size = request.size;
     t->lane->bytes += request.size;
     return true;
 }
@@ -227,6 +233,14 @@ static void on_dump(struct target *t, struct request *r, const redisReply *reply
     struct db_counts *counts = counts_of(t, r->db);
     uint64_t want = 0, got = 1;
     const bool is_there = reply->type == REDIS_REPLY_STRING;
+    if (reply->type == REDIS_REPLY_ERROR) {
+        char text[256];
+        snprintf(text, sizeof(text), "%s cannot be compared: %s",
+                 r->was_there ? "was there, stays, and" : "is restored, but", reply->str);
+        t->not_compared++;
+        tell(t, r, text);
+        return;
+    }
     if (!is_there && r->expire_ms != 0 && r->expire_ms <= clock_wall_ms())
         return;
     const bool same = is_there && payload_digest(r->payload, &want) &&
@@ -261,16 +275,39 @@ static bool on_restore(struct target *t, struct request *r, const redisReply *re
     return false;
 }
 
+/* NULL: there is none. That of EXEC has the replies of its commands in it. */
+static const redisReply *error_in(const redisReply *reply)
+{
+    for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++)
+        if (reply->element[i]->type == REDIS_REPLY_ERROR)
+            return reply->element[i];
+    return reply->type == REDIS_REPLY_ERROR ? reply : NULL;
+}
+
 static bool on_other(struct target *t, const struct request *r, const redisReply *reply)
 {
-    if (reply->type != REDIS_REPLY_ERROR)
+    if ((reply = error_in(reply)) == NULL)
         return true;
     if (r->sent == SENT_SELECT)
         return give_up(t, "the source has more databases (raise 'databases')", reply->str);
     return give_up(t, "a command or library of the source is refused", reply->str);
 }
 
-static bool make_room(struct target *t, size_t left, size_t bytes_left);
+/* After a failure: whether another try is in time. */
+static bool has_patience(struct target *t)
+{
+    if (t->fails_since_us == 0)
+        t->fails_since_us = clock_boot_us();
+    return clock_boot_us() - t->fails_since_us < PATIENCE_US;
+}
+
+/* Of the present lane; false: the node did not come back. */
+static bool connect_lane(struct target *t, struct error *e)
+{
+    while ((t->lane->c = address_connect(&t->o.address, e)) == NULL && has_patience(t))
+        usleep(PAUSE_US);
+    return t->lane->c != NULL;
+}
 
 /* All that waits goes again, over a new connection: what may have been executed is then there. */
 static bool reconnect(struct target *t)
@@ -285,12 +322,10 @@ static bool reconnect(struct target *t)
     t->lane->has_selected = false;
     redisFree(t->lane->c);
     t->lane->c = NULL;
-    while (t->lane->c == NULL && clock_boot_us() - t->helped_us < PATIENCE_US) {
-        struct error e = {0};
-        usleep(PAUSE_US);
-        t->lane->c = address_connect(&t->o.address, &e);
-    }
-    bool right = t->lane->c != NULL || give_up(t, "the connection is lost", why);
+    usleep(PAUSE_US);
+    struct error e = {0};
+    bool right =
+        (has_patience(t) && connect_lane(t, &e)) || give_up(t, "the connection is lost", why);
     for (size_t i = 0; i < count; i++) {
         struct request *r = &waiting[i];
         r->again = true;
@@ -310,11 +345,14 @@ static bool reconnect(struct target *t)
 
 static bool try_again(struct target *t, struct request *r, const redisReply *reply)
 {
-    if (clock_boot_us() - t->helped_us > PATIENCE_US) {
+    if (!has_patience(t)) {
         forget(r);
         return give_up(t, "it does not take keys", reply->str);
     }
-    usleep(PAUSE_US);
+    if (r->pauses == t->pauses) { /* one pause serves all that were under way with it */
+        usleep(PAUSE_US);
+        t->pauses++;
+    }
     r->again = r->again || starts_with(reply, "UNCERTAIN");
     return r->sent == SENT_RESTORE ? send_restore(t, r) : send_dump(t, r);
 }
@@ -327,15 +365,16 @@ static bool take_reply(struct target *t)
     struct request r = t->lane->window[t->lane->first];
     t->lane->first = (t->lane->first + 1) % WINDOW;
     t->lane->count--;
-    if (t->lane->count == 0)
-        t->lane->bytes = 0;
+    t->lane->bytes -= r.size;
     bool right = true;
     const bool is_key = r.sent == SENT_RESTORE || r.sent == SENT_DUMP;
-    if (is_key && reply->type == REDIS_REPLY_ERROR && may_help_again(reply)) {
+    const bool fails = is_key && reply->type == REDIS_REPLY_ERROR && may_help_again(reply);
+    if (!fails && r.sent != SENT_SELECT)
+        t->fails_since_us = 0;
+    if (fails) {
         right = try_again(t, &r, reply);
     } else if (r.sent == SENT_RESTORE) {
         t->done++;
-        t->helped_us = clock_boot_us();
         if (on_restore(t, &r, reply)) {
             r.sent = SENT_DUMP;
             right = send_dump(t, &r);
@@ -358,7 +397,7 @@ static bool make_room(struct target *t, size_t left, size_t bytes_left)
 {
     if (t->lane->count < left && t->lane->bytes < bytes_left)
         return true;
-    while (t->lane->count > left / 2)
+    while (t->lane->count > left / 2 || t->lane->bytes > bytes_left / 2)
         if (!take_reply(t))
             return false;
     return true;
@@ -379,11 +418,10 @@ static bool next_lane(struct target *t)
     for (size_t left = t->lane->count; left > 0; left--) /* but what the replies bring about */
         if (!take_reply(t))
             return false;
-    t->lane->bytes = 0;
     struct error e = {0};
-    if (t->lane->c == NULL && (t->lane->c = address_connect(&t->o.address, &e)) == NULL)
+    if (t->lane->c == NULL && !connect_lane(t, &e))
         return give_up(t, "one more connection", e.text);
-    return true;
+    return make_room(t, LANE_REQUESTS, LANE_BYTES); /* what is sent again counts */
 }
 
 static bool make_room_for_key(struct target *t)
@@ -511,6 +549,8 @@ void target_left_out(struct target *t, const struct rdb_key *key, const char *wh
 bool target_finish(struct target *t)
 {
     struct lane *const last = t->lane;
+    if (t->error.status != STATUS_OK)
+        return false;
     for (t->lane = t->lanes; t->lane < t->lanes + LANES; t->lane++)
         while (t->lane->count > 0)
             if (!take_reply(t))
@@ -555,7 +595,6 @@ struct target *target_new(const struct target_options *options, struct error *e)
 {
     struct target *t = xcalloc(1, sizeof(*t));
     t->o = *options;
-    t->helped_us = clock_boot_us();
     t->lane = t->lanes;
     t->lane->c = address_connect(&t->o.address, e);
     if (t->lane->c != NULL) {
@@ -589,6 +628,11 @@ const struct error *target_error(const struct target *t)
 bool target_replaces(const struct target *t)
 {
     return t->o.replace;
+}
+
+bool target_has_replayed(const struct target *t)
+{
+    return t->commands > 0;
 }
 
 uint64_t target_done(const struct target *t)
@@ -626,7 +670,7 @@ static void report_db(uint32_t db, const struct db_counts *c, uint64_t restored)
 
 bool target_report(const struct target *t)
 {
-    bool all_well = t->differ == 0 && t->libraries_differ == 0;
+    bool all_well = t->differ == 0 && t->not_compared == 0 && t->libraries_differ == 0;
     for (uint32_t db = 0; db < t->db_count; db++) {
         const struct db_counts *c = &t->dbs[db];
         uint64_t restored = 0;
@@ -644,5 +688,7 @@ bool target_report(const struct target *t)
         printf("commands of a log: %" PRIu64 "\n", t->commands);
     printf("compared with the source: %" PRIu64 " values, %" PRIu64 " differ\n", t->compared,
            t->differ);
+    if (t->not_compared > 0)
+        printf("could not be compared: %" PRIu64 " values\n", t->not_compared);
     return all_well;
 }

@@ -51,6 +51,8 @@ bool target_keep_order(struct target *t);
 
 const struct error *target_error(const struct target *t);
 bool target_replaces(const struct target *t);
+/* Commands were sent, which a second run would repeat. */
+bool target_has_replayed(const struct target *t);
 uint64_t target_done(const struct target *t); /* keys and commands with a reply */
 
 /* Counts for each database and type, and what was compared. True: nothing differs, is refused or
