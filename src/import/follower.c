@@ -112,6 +112,15 @@ static struct bytes digits_of(uint64_t number, char text[static 24])
     return bytes_of(text, (size_t)snprintf(text, 24, "%" PRIu64, number));
 }
 
+static void add_select(struct follower *f, uint32_t db)
+{
+    char digits[24];
+    const struct bytes select[] = {BYTES("SELECT"), digits_of(db, digits)};
+    add_command(f, select, ARRAY_COUNT(select));
+    f->has_selected = true;
+    f->db = db;
+}
+
 static bool flush_full(struct follower *f)
 {
     return f->batch.size < FOLLOW_BATCH_SIZE || flush_batch(f);
@@ -133,12 +142,8 @@ static bool copy_key(void *context, const struct rdb_key *key)
     char digits[24];
     if (key->payload.size > REQUEST_SIZE_MAX)
         return refuse_key(f, key, "a value of more than 1000 MB");
-    if (!f->has_selected || f->db != key->db) {
-        const struct bytes select[] = {BYTES("SELECT"), digits_of(key->db, digits)};
-        add_command(f, select, ARRAY_COUNT(select));
-        f->has_selected = true;
-        f->db = key->db;
-    }
+    if (!f->has_selected || f->db != key->db)
+        add_select(f, key->db);
     const struct bytes restore[] = {BYTES("RESTORE"), key->name, digits_of(key->expire_ms, digits),
                                     key->payload, BYTES("REPLACE"), BYTES("ABSTTL")};
     add_command(f, restore, ARRAY_COUNT(restore));
@@ -153,11 +158,24 @@ static bool copy_library(void *context, struct bytes source)
     return flush_full(f);
 }
 
+/* The end of a copy selects database 0. Another one is selected before the stream has its id, so
+ * that nobody goes on from there without it. */
+static bool begin_stream(struct follower *f, uint32_t db)
+{
+    if (db != 0) {
+        if (!place(f, FOLLOW_STREAMS, "", 0))
+            return false;
+        add_select(f, db);
+    }
+    return place(f, FOLLOW_STREAMS, f->answer.id, f->answer.offset);
+}
+
 static bool copy_all(struct follower *f)
 {
     static const struct bytes flush[] = {BYTES("FLUSHALL")};
     static const struct bytes forget[] = {BYTES("FUNCTION"), BYTES("FLUSH")};
-    const struct rdb_visitor visitor = {copy_key, copy_library, refuse_key, f};
+    uint32_t stream_db = 0;
+    const struct rdb_visitor visitor = {copy_key, copy_library, refuse_key, f, &stream_db};
     if (input_at_end(&f->in)) /* clients read what there is until the copy begins to come */
         return stop(f, "%s", "the source ended the connection before it sent its data");
     if (!place(f, FOLLOW_COPIES, "", 0))
@@ -165,8 +183,7 @@ static bool copy_all(struct follower *f)
     f->catches_up = true;
     add_command(f, flush, ARRAY_COUNT(flush));
     add_command(f, forget, ARRAY_COUNT(forget));
-    return psync_read_rdb(&f->in, &f->answer, &visitor) &&
-           place(f, FOLLOW_STREAMS, f->answer.id, f->answer.offset);
+    return psync_read_rdb(&f->in, &f->answer, &visitor) && begin_stream(f, stream_db);
 }
 
 /* --- the stream ------------------------------------------------------------------------------- */

@@ -281,6 +281,21 @@ static bool read_expiry(struct rdb_file *f, size_t size)
     return true;
 }
 
+static bool read_fact(struct rdb_file *f)
+{
+    int64_t db;
+    if (!read_string(f, &f->name))
+        return false;
+    if (f->visitor->stream_db == NULL || !bytes_equal(buf_bytes(&f->name), BYTES("repl-stream-db")))
+        return skip_string(f->in);
+    if (!read_string(f, &f->name))
+        return false;
+    if (!bytes_to_int64(buf_bytes(&f->name), &db) || db < -1 || db > INT32_MAX)
+        return input_fail(f->in, "no database has this number");
+    *f->visitor->stream_db = (uint32_t)MAX(db, 0); /* -1: a SELECT comes first */
+    return true;
+}
+
 static bool skip_slot_import(struct rdb_file *f)
 {
     uint64_t number;
@@ -311,7 +326,7 @@ static bool read_opcode(struct rdb_file *f, uint8_t opcode, bool *is_key)
     case RDB_LIBRARY:
         return read_library(f);
     case RDB_OPCODE_AUX:
-        return skip_form(f->in, "SS");
+        return read_fact(f);
     case RDB_OPCODE_SIZES:
         return skip_form(f->in, "LL");
     case RDB_OPCODE_SLOT_INFO:

@@ -23,6 +23,9 @@ struct rdb_visitor {
     /* A value that no other server can read: a module's, or of an unknown type. */
     bool (*left_out)(void *context, const struct rdb_key *key, const char *what);
     void *context;
+    /* Unless NULL: gets the database of the commands that follow the RDB, if it names one. A
+     * replica passes on the stream of its primary, which does not begin with a SELECT. */
+    uint32_t *stream_db;
 };
 
 /* Whether the input begins as an RDB does; consumes nothing. */

@@ -140,6 +140,8 @@ static bool read_file(struct files *f, size_t i, struct target *target, struct p
         right = rdb_file_read(&in, target == NULL ? &look : &send);
     if (right && target == NULL && !input_at_end(&in))
         f->has_commands = true;
+    if (right && target != NULL && !input_at_end(&in))
+        right = target_select(target, 0);
     if (right)
         right = read_commands(&in, target, p, i + 1 == f->count);
     if (!right)

@@ -36,6 +36,7 @@ struct replica {
     struct input in;
     struct psync answer;
     uint64_t stream; /* position of the input there */
+    uint32_t stream_db; /* selected there */
     uint64_t acked_us;
     bool has_expiretime;      /* PEXPIRETIME; before 7.0 there was PTTL alone */
 };
@@ -52,7 +53,8 @@ static bool stop(struct replica *r, const char *format, const char *detail)
 static bool copy_all(struct replica *r)
 {
     struct sender sender = {r->target, r->progress, &r->in};
-    const struct rdb_visitor visitor = sender_visitor(&sender);
+    struct rdb_visitor visitor = sender_visitor(&sender);
+    visitor.stream_db = &r->stream_db;
     r->progress->total = r->answer.size;
     if (!psync_read_rdb(&r->in, &r->answer, &visitor))
         return false;
@@ -99,7 +101,7 @@ static bool follow(struct replica *r)
     struct buf raw = {0};
     char name[COMMAND_NAME_SIZE];
     uint64_t end = UINT64_MAX, there = 0;
-    bool right = true;
+    bool right = target_select(r->target, r->stream_db);
     fprintf(stderr, "the copy is complete; following what is written (end with Ctrl-C)\n");
     while (right && (end == UINT64_MAX || applied(r) < end)) {
         acknowledge(r);

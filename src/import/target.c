@@ -523,6 +523,11 @@ static uint64_t largest_argument(struct bytes request)
     return largest;
 }
 
+bool target_select(struct target *t, uint32_t db)
+{
+    return target_keep_order(t) && select_db(t, db);
+}
+
 bool target_command(struct target *t, struct bytes request, bool selects)
 {
     if (request.size > t->bulk_max && largest_argument(request) > t->bulk_max)

@@ -41,6 +41,8 @@ bool target_is_empty(struct target *t, bool *is_empty);
 /* Each may wait for earlier replies. False: error says why, nothing more can be done. */
 bool target_restore(struct target *t, const struct rdb_key *key);
 bool target_library(struct target *t, struct bytes source);
+/* The database of the commands that follow. */
+bool target_select(struct target *t, uint32_t db);
 /* A request in RESP as it came from a log; it is not sent twice. */
 bool target_command(struct target *t, struct bytes request, bool selects);
 void target_left_out(struct target *t, const struct rdb_key *key, const char *what);

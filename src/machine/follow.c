@@ -161,7 +161,7 @@ static void place(struct machine *m, const struct bytes *args)
     struct follow *f = &m->follow;
     if (f->phase != FOLLOW_STREAMS) /* a source says anew which database is selected */
         f->db = 0;
-    f->has_backlog = f->catches_up = f->phase == FOLLOW_COPIES;
+    f->has_backlog = f->catches_up = follow_is_copying(f);
     f->phase = *bytes_data(args[1]);
     f->offset = get_le64(args[3].data);
     take_text(f->id, args[2]);

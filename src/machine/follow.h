@@ -71,6 +71,12 @@ struct follow {
     bool catches_up;      /* with the writes during the copy; until a PLACE or a short batch */
 };
 
+/* The state is at no position of the source's stream yet. */
+static inline bool follow_is_copying(const struct follow *f)
+{
+    return f->phase == FOLLOW_COPIES || (f->phase == FOLLOW_STREAMS && f->id[0] == '\0');
+}
+
 /* false: no such row was ever written. */
 bool follow_decode(struct bytes row, struct follow *f);
 

@@ -142,7 +142,7 @@ bool follow_info(struct server *s, struct buf *to)
     if (f == NULL)
         return false;
     const bool streams = f->phase == FOLLOW_STREAMS;
-    const bool syncs = f->phase == FOLLOW_COPIES || f->catches_up;
+    const bool syncs = follow_is_copying(f) || f->catches_up;
     const unsigned long long offset = streams ? f->offset : 0;
     const uint64_t next_us = s->follower.next_us; /* the leader knows */
     bool is_secure;
