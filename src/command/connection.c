@@ -35,7 +35,7 @@ static const struct command client_subcommands[] = {
     {.name = "import-source", .arity = 3, .level = 6, .flags = CMD_LOCAL | CMD_BARRIER |
          CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE,
      .acl = ACL_CONNECTION, .group = "connection", .since = "8.1.0", .complexity = "O(1)",
-     .summary = "Says that this connection brings data in Valkey's import mode."},
+     .summary = "Says that this connection replays the writes of another server."},
     {.name = "info", .arity = 2, .flags = CMD_LOCAL | CMD_BARRIER | CMD_NO_SCRIPT |
          CMD_LOADING | CMD_STALE,
      .acl = ACL_CONNECTION, .group = "connection", .since = "6.2.0", .complexity = "O(1)",

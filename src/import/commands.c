@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ARGUMENTS_MAX (1024 * 1024)
+#define ARGUMENTS_MAX INT32_MAX /* as Redis and a node take them */
 #define ARGUMENT_SIZE_MAX ((int64_t)1 << 30)
 
 /* "*3" or "$10". */

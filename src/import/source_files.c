@@ -182,6 +182,8 @@ bool source_files(const char *path, struct target *target, struct progress *prog
     for (size_t i = 0; right && i < f->count; i++)
         right = read_file(f, i, NULL, progress, e);
     right = right && may_fill(f, target, target_replaces(target), e);
+    if (right && f->has_commands)
+        target_begin_replay(target);
     for (size_t i = 0; right && i < f->count; i++)
         right = read_file(f, i, target, progress, e);
     for (size_t i = 0; i < f->count; i++)

@@ -56,6 +56,8 @@ static bool copy_all(struct replica *r)
     struct rdb_visitor visitor = sender_visitor(&sender);
     visitor.stream_db = &r->stream_db;
     r->progress->total = r->answer.size;
+    if (r->o->follow)
+        target_begin_replay(r->target);
     if (!psync_read_rdb(&r->in, &r->answer, &visitor))
         return false;
     r->stream = r->in.position;
@@ -105,6 +107,7 @@ static bool follow(struct replica *r)
     fprintf(stderr, "the copy is complete; following what is written (end with Ctrl-C)\n");
     while (right && (end == UINT64_MAX || applied(r) < end)) {
         acknowledge(r);
+        target_keep_replaying(r->target);
         if (is_asked_to_end && end == UINT64_MAX)
             right = source_offset(r, &end);
         if (right && !is_quiet(r))

@@ -27,6 +27,7 @@
 #define NAMES_TOLD 10        /* of keys that differ, by kind */
 #define PATIENCE_US 60000000 /* from the first failure on, without one reply that helps */
 #define PAUSE_US 200000
+#define SIGN_US 10000000 /* well within the node's pause of expiry (IMPORT_PAUSE_MS) */
 
 enum sent { SENT_SELECT, SENT_RESTORE, SENT_DUMP, SENT_COMMAND };
 
@@ -58,6 +59,8 @@ struct target {
     struct lane lanes[LANES];
     struct lane *lane; /* where the next request goes */
     bool in_order;     /* it stays the same one */
+    bool replays;      /* all lanes are import sources: keys that are due are there for them */
+    uint64_t sign_us;  /* when target_keep_replaying() last wrote */
     struct buf request;
     uint64_t bulk_max; /* bytes of an argument that it takes */
     struct db_counts *dbs;
@@ -301,12 +304,28 @@ static bool has_patience(struct target *t)
     return clock_boot_us() - t->fails_since_us < PATIENCE_US;
 }
 
+static bool become_import_source(redisContext *c, struct error *e)
+{
+    redisReply *reply = redisCommand(c, "CLIENT IMPORT-SOURCE ON");
+    const bool is_one = reply != NULL && reply->type == REDIS_REPLY_STATUS;
+    if (!is_one)
+        (void)!fail(e, STATUS_IO, "%s", reply == NULL ? c->errstr : reply->str);
+    freeReplyObject(reply);
+    return is_one;
+}
+
 /* Of the present lane; false: the node did not come back. */
 static bool connect_lane(struct target *t, struct error *e)
 {
-    while ((t->lane->c = address_connect(&t->o.address, e)) == NULL && has_patience(t))
+    do {
+        t->lane->c = address_connect(&t->o.address, e);
+        if (t->lane->c != NULL && (!t->replays || become_import_source(t->lane->c, e)))
+            return true;
+        redisFree(t->lane->c);
+        t->lane->c = NULL;
         usleep(PAUSE_US);
-    return t->lane->c != NULL;
+    } while (has_patience(t));
+    return false;
 }
 
 /* All that waits goes again, over a new connection: what may have been executed is then there. */
@@ -449,7 +468,7 @@ bool target_restore(struct target *t, const struct rdb_key *key)
 {
     if (key->db >= SOURCE_DATABASES_MAX)
         return give_up(t, "the source has more databases", "at most 65536 are copied");
-    if (key->expire_ms != 0 && key->expire_ms <= clock_wall_ms()) {
+    if (!t->replays && key->expire_ms != 0 && key->expire_ms <= clock_wall_ms()) {
         counts_of(t, key->db)->expired++;
         return true;
     }
@@ -521,6 +540,33 @@ static uint64_t largest_argument(struct bytes request)
         end = end == NULL ? NULL : end + size + 2;
     }
     return largest;
+}
+
+void target_begin_replay(struct target *t)
+{
+    struct error e = {0};
+    CHECK(t->lane == t->lanes && t->lane->count == 0);
+    t->sign_us = clock_boot_us();
+    t->replays = become_import_source(t->lane->c, &e);
+    if (!t->replays)
+        fprintf(stderr,
+                "the node refuses CLIENT IMPORT-SOURCE (%s); going on without: a key is lost if "
+                "its deadline passes before a command arrives that moves it\n",
+                e.text);
+}
+
+/* A write that changes nothing, whatever the key holds. Over a connection of its own, since the
+ * lane may be within a transaction. If it fails, a later one is in time. */
+void target_keep_replaying(struct target *t)
+{
+    struct error unheard = {0};
+    if (!t->replays || clock_boot_us() - t->sign_us < SIGN_US)
+        return;
+    t->sign_us = clock_boot_us();
+    redisContext *c = address_connect(&t->o.address, &unheard);
+    if (c != NULL && become_import_source(c, &unheard))
+        freeReplyObject(redisCommand(c, "SETRANGE avow-import 0 %s", ""));
+    redisFree(c);
 }
 
 bool target_select(struct target *t, uint32_t db)

@@ -41,6 +41,11 @@ bool target_is_empty(struct target *t, bool *is_empty);
 /* Each may wait for earlier replies. False: error says why, nothing more can be done. */
 bool target_restore(struct target *t, const struct rdb_key *key);
 bool target_library(struct target *t, struct bytes source);
+/* Before anything is sent, if commands will follow the keys: these may move a deadline that has
+ * passed by now, so the node is asked to keep what is due. If it refuses, the user is warned. */
+void target_begin_replay(struct target *t);
+/* Now and then while commands are waited for: the node keeps what is due as long as writes come. */
+void target_keep_replaying(struct target *t);
 /* The database of the commands that follow. */
 bool target_select(struct target *t, uint32_t db);
 /* A request in RESP as it came from a log; it is not sent twice. */

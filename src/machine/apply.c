@@ -149,10 +149,12 @@ static void run_riding_read(struct machine *m, struct exec *x, const struct requ
     x->reply.size_max = size_max;
     x->chance = &m->local_chance;
     keyspace_read_begin(m->keyspace, keyspace_now(m->keyspace));
+    import_source_begin(m, r);
     if (r->kind == REQ_EXEC)
         transaction_exec(m, x, r);
     else
         exec_command(m, x, r);
+    import_source_end(m, r);
     keyspace_read_end(m->keyspace);
     reply_end_cut(x, begin);
 }
@@ -166,6 +168,8 @@ static void run_expire_due(const struct machine *m, struct exec *x, const struct
     CHECK(r->arg_count == 2);
     CHECK(r->args[0].size == 4);
     if (m->follow.is_on) /* its source says when keys go */
+        return;
+    if (import_source_pauses_expiry(m, keyspace_now(m->keyspace)))
         return;
     reader_init(&names, r->args[1]);
     while (reader_left(&names) > 0) {
@@ -253,10 +257,14 @@ void apply_kind(struct run *run, struct exec *x)
     }
     switch (r->kind) {
     case REQ_COMMAND:
+        import_source_begin(m, r);
         run_command(run, x);
+        import_source_end(m, r);
         return;
     case REQ_EXEC:
+        import_source_begin(m, r);
         transaction_exec(m, x, r);
+        import_source_end(m, r);
         return;
     case REQ_PART:
         parts_apply(run, x);

@@ -52,7 +52,9 @@ enum request_flags {
     REQUEST_SHA = 16,  /* EVAL: the sha of a stored script in place of its source;
                           SCRIPT LOAD: on behalf of an EVAL */
     REQUEST_AUDIENCE = 64, /* REQ_COMMAND, a script: the last argument is that of audience.h */
+    REQUEST_IMPORTED = 128, /* CLIENT IMPORT-SOURCE: import_source.c. Of an EXEC: for all of it */
 };
+#define REQUEST_OF_SESSION (REQUEST_NO_TOUCH | REQUEST_IMPORTED)
 
 enum unblock_by { UNBLOCK_WAITER, UNBLOCK_CLIENT }; /* id is a waiter of this origin, or a client */
 enum unblock_reason { UNBLOCK_TIMEOUT, UNBLOCK_ERROR };
@@ -123,7 +125,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 /* What all members can do, agreed upon in CONFIG entries (ARCHITECTURE §5 rule 7): whatever an
  * older build would do otherwise, or not at all, is done from a higher level on. */
 #define FEATURE_LEVEL_FIRST 1
-#define FEATURE_LEVEL_MAX 9 /* of this build; docs/FEATURE-LEVELS.md lists what each brought */
+#define FEATURE_LEVEL_MAX 10 /* of this build; docs/FEATURE-LEVELS.md lists what each brought */
 #define FEATURE_LEVEL_WAITERS_ASKED 2
 #define FEATURE_LEVEL_SHORT_ROWS 3
 #define FEATURE_LEVEL_LIBRARIES_SHOWN 4 /* pairs() of a script goes over string, redis ... */
@@ -142,6 +144,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_REDIS_8 7 /* redis_version is 8.8.0 */
 #define FEATURE_LEVEL_SPANS 8 /* many elements are deleted as a range: keyspace/object_span.h */
 #define FEATURE_LEVEL_PREPARE 9 /* nodes tell each other of large writes: node/prepare.c */
+#define FEATURE_LEVEL_IMPORT_SOURCE 10 /* REQUEST_IMPORTED */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 
 /* In the payload of a CONFIG entry, of any format: also one that this build cannot read further.

@@ -54,6 +54,11 @@ bool follow_decode(struct bytes row, struct follow *f)
     return !r.failed && reader_left(&r) == 0 && f->phase <= FOLLOW_STREAMS;
 }
 
+enum due_rule follow_due_rule(const struct machine *m)
+{
+    return m->follow.is_on ? DUE_IS_HIDDEN : DUE_GOES;
+}
+
 void follow_load(struct machine *m)
 {
     struct bytes row;
@@ -61,7 +66,7 @@ void follow_load(struct machine *m)
         m->follow = (struct follow){0};
     else if (!follow_decode(row, &m->follow))
         panic("the row of the server that the cluster follows is malformed");
-    keyspace_set_due(m->keyspace, m->follow.is_on ? DUE_IS_HIDDEN : DUE_GOES);
+    keyspace_set_due(m->keyspace, follow_due_rule(m));
 }
 
 static void put_text(struct buf *row, const char *text)

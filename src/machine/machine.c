@@ -120,6 +120,7 @@ void machine_reload(struct machine *m)
     function_index_forget(m->functions);
     waiters_load(m);
     follow_load(m);
+    import_source_load(m);
 }
 
 /* --- rows of origins -------------------------------------------------------------------------- */
@@ -306,7 +307,9 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
     m->may_move = run->request->kind == REQ_COMMAND && !(run->request->flags & REQUEST_READ);
     m->may_store = run->may_store;
     keyspace_read_begin(m->keyspace, now_ms);
+    import_source_begin(m, run->request);
     read_request(m, run, &x, &block);
+    import_source_end(m, run->request);
     const bool met_due = !run->judge_by_log && keyspace_met_due(m->keyspace, run->names);
     keyspace_read_end(m->keyspace);
     if (!met_due && block.waits)

@@ -193,6 +193,10 @@ uint32_t machine_level(const struct machine *m);
 void machine_reload(struct machine *m);
 
 bool machine_active_expire(struct machine *m);
+/* After a write with REQUEST_IMPORTED, keys that are due are hidden, not deleted, for so long. */
+#define IMPORT_PAUSE_MS 60000
+/* When that pause ends; 0: by the log's clock there is none. */
+uint64_t machine_expiry_resumes_ms(const struct machine *m);
 
 /* What the settings say of eviction. */
 struct eviction {

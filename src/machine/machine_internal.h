@@ -31,6 +31,7 @@ struct machine {
     struct scripts *scripts;
     struct function_index *functions;
     struct follow follow; /* the row, parsed */
+    uint64_t imported_ms; /* the row of import_source.c; 0: there is none */
     bool may_move;  /* a read runs that may go on to the log */
     bool may_store; /* or behind an entry that stores its source */
     enum read_result wants; /* READ_DONE, or READ_WANTS_...: what became of that */
@@ -145,6 +146,8 @@ uint64_t walks_seed(const struct machine *m, uint32_t rehearsal);
 /* --- follow.c --------------------------------------------------------------------------------- */
 
 void follow_load(struct machine *m);
+/* For the requests of clients. */
+enum due_rule follow_due_rule(const struct machine *m);
 /* What a request of REQ_FOLLOW asks for. */
 void follow_apply(struct run *run, struct exec *x);
 void follow_tell_missing(struct machine *m, const struct request *r,
@@ -152,6 +155,16 @@ void follow_tell_missing(struct machine *m, const struct request *r,
 /* Why x's command may not run while the cluster follows another server, as "-CODE text"; NULL: it
  * may. */
 const char *follow_refusal(const struct machine *m, const struct exec *x);
+
+/* --- import_source.c -------------------------------------------------------------------------- */
+
+#define IMPORT_ROW_SIZE 8
+
+void import_source_load(struct machine *m);
+/* Around each request of a client; a read has made the keyspace read-only before. */
+void import_source_begin(struct machine *m, const struct request *r);
+void import_source_end(struct machine *m, const struct request *r);
+bool import_source_pauses_expiry(const struct machine *m, uint64_t now_ms);
 
 /* --- script.c --------------------------------------------------------------------------------- */
 

@@ -47,7 +47,9 @@ void expiry_turn(struct shard *s)
         return;
     /* A follower looks as well, so that expire_due() finds nothing to pass over. */
     const uint64_t now_ms = wall_ms(s);
-    const uint64_t deadline_ms = expire_next_deadline(s->keyspace, now_ms + LOOK_EVERY_MS);
+    const uint64_t first_ms = expire_next_deadline(s->keyspace, now_ms + LOOK_EVERY_MS);
+    const uint64_t deadline_ms =
+        first_ms == 0 ? 0 : MAX(first_ms, machine_expiry_resumes_ms(s->machine));
     const bool searches = expire_search_goes_on(s->keyspace);
     if (searches || !is_on(s)) {
         s->expiry_deadline_ms = 0;

@@ -226,6 +226,7 @@ struct request dispatch_as_request(const struct incoming *in, uint32_t db)
             request_flags = REQUEST_READ;
     }
     request_flags |= in->conn->session.no_touch ? REQUEST_NO_TOUCH : 0;
+    request_flags |= in->conn->session.imports ? REQUEST_IMPORTED : 0;
     return (struct request){.kind = REQ_COMMAND, .flags = request_flags, .db = (uint8_t)db,
                             .user = in->conn->session.user,
                             .args = in->parsed, .arg_count = in->arg_count};
@@ -477,7 +478,7 @@ static enum dispatch dispatch_script(struct incoming *in)
         request.flags |= REQUEST_READ;
         return dispatch_read(in, &request);
     }
-    request.flags &= REQUEST_NO_TOUCH;
+    request.flags &= REQUEST_OF_SESSION;
     pubsub_add_audience(s, in->command, &request);
     if (way == SCRIPT_TO_LOG) {
         if (refusal_lacks_space(s, CMD_WRITE | CMD_DENY_OOM))

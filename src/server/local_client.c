@@ -76,12 +76,32 @@ void client_no_touch(struct server *s, struct conn *c, struct exec *x)
     reply_ok(x);
 }
 
-/* For Valkey's import-mode: here REPLICAOF and avow-import bring data, and keep its deadlines. */
+/* Valkey asks for the setting import-mode first. Here the right to set it is enough. */
+static bool may_import(struct conn *c, const struct exec *x)
+{
+    const struct bytes words[] = {BYTES("config"), BYTES("set"), BYTES("import-mode"),
+                                  BYTES("yes")};
+    struct exec asked = *x;
+    struct acl_denial denial;
+    asked.args = words;
+    asked.arg_count = ARRAY_COUNT(words);
+    asked.command = command_find(words, asked.arg_count, NULL);
+    return acl_check(conn_user(c), &asked, &denial);
+}
+
 void client_import_source(struct server *s, struct conn *c, struct exec *x)
 {
-    (void)s;
-    (void)c;
-    reply_error(x, "ERR Server is not in import mode");
+    const bool is_on = arg_is(x, 2, "on");
+    if (!is_on && !arg_is(x, 2, "off")) {
+        reply_syntax_error(x);
+    } else if (is_on && s->status.level < FEATURE_LEVEL_IMPORT_SOURCE) {
+        reply_error(x, "ERR Server is not in import mode: all members must run the newer version");
+    } else if (is_on && !may_import(c, x)) {
+        reply_error(x, "NOPERM an import pauses expiry for all, and takes the right to CONFIG SET");
+    } else {
+        c->session.imports = is_on;
+        reply_ok(x);
+    }
 }
 
 /* CLIENT CAPA word ...: words that nobody knows are no error. */

@@ -97,6 +97,7 @@ static enum dispatch dispatch_exec(struct incoming *in)
     }
     struct request request;
     session_exec_request(session, &in->conn->server->arena, &request);
+    request.flags |= session->imports ? REQUEST_IMPORTED : 0;
     const bool is_barrier = session->watch_count > 0 || session->flags_any & CMD_LOCAL;
     enum dispatch outcome = is_barrier ? dispatch_barrier(in) : DISPATCH_TAKEN;
     if (outcome != DISPATCH_TAKEN)

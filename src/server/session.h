@@ -28,6 +28,7 @@ struct session {
     bool skips_next;   /* CLIENT REPLY SKIP: the next reply */
     bool no_evict;
     bool no_touch;     /* keys that it looks at do not count as used */
+    bool imports;      /* CLIENT IMPORT-SOURCE: for its requests no key is due */
     bool can_redirect; /* CLIENT CAPA REDIRECT: it was told us, and there is nothing to it here */
     bool is_replica;   /* REPLCONF listening-port: a server of Redis that wants to follow */
     uint16_t replica_port;

@@ -105,12 +105,26 @@ static void what_a_client_that_leaves_no_traces_asks_is_marked(void **state)
 {
     struct world *w = *state;
     w->server->status.level = FEATURE_LEVEL_MAX;
-    send_text(w, "CLIENT NO-TOUCH maybe\r\nCLIENT NO-TOUCH on\r\nCLIENT IMPORT-SOURCE on\r\n");
-    assert_string_equal(received(w), "-ERR syntax error\r\n+OK\r\n-ERR Server is not in import "
-                                     "mode\r\n");
+    send_text(w, "CLIENT NO-TOUCH maybe\r\nCLIENT NO-TOUCH on\r\n");
+    assert_string_equal(received(w), "-ERR syntax error\r\n+OK\r\n");
     assert_int_equal(count_listed(w, "FLAGS T"), 1);
     send_text(w, "GET a\r\n");
     assert_int_equal(fake.calls[0].flags, REQUEST_READ | REQUEST_NO_TOUCH);
+}
+
+static void what_an_import_source_asks_is_marked_from_its_level_on(void **state)
+{
+    struct world *w = *state;
+    w->server->status.level = FEATURE_LEVEL_IMPORT_SOURCE - 1;
+    send_text(w, "CLIENT IMPORT-SOURCE on\r\n");
+    assert_non_null(strstr(received(w), "-ERR Server is not in import mode"));
+    w->server->status.level = FEATURE_LEVEL_IMPORT_SOURCE;
+    send_text(w, "CLIENT IMPORT-SOURCE maybe\r\nCLIENT IMPORT-SOURCE on\r\n");
+    assert_string_equal(received(w), "-ERR syntax error\r\n+OK\r\n");
+    assert_int_equal(count_listed(w, "FLAGS I"), 1);
+    send_text(w, "SET a 1\r\nMULTI\r\nSET a 2\r\nEXEC\r\n");
+    assert_int_equal(fake.calls[0].flags, REQUEST_IMPORTED);
+    assert_int_equal(fake.calls[1].flags, REQUEST_IMPORTED);
 }
 
 static void clients_are_told_of_the_zone(void **state)
@@ -228,6 +242,7 @@ int main(void)
         TEST(clients_are_found_by_what_they_are),
         TEST(commands_are_kept_for_what_is_large_in_them),
         TEST(what_a_client_that_leaves_no_traces_asks_is_marked),
+        TEST(what_an_import_source_asks_is_marked_from_its_level_on),
         TEST(clients_are_told_of_the_zone),
         TEST(a_client_of_a_cluster_is_told_of_one_shard),
         TEST(the_busiest_keys_are_told_until_they_are_forgotten),

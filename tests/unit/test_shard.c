@@ -557,6 +557,33 @@ static void the_leaders_timer_deletes_what_is_due(void **state)
     sw_clear(&w);
 }
 
+static void the_leaders_timer_waits_for_the_end_of_an_import(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    sw_init(&w, 1 << 20, 64);
+    sw_lead(&w);
+    sw_raise_level(&w, FEATURE_LEVEL_IMPORT_SOURCE);
+    struct bytes args[] = {BYTES("SET"), BYTES("k"), BYTES("v"), BYTES("PXAT"), BYTES("1")};
+    const struct request set = {
+        .kind = REQ_COMMAND, .flags = REQUEST_IMPORTED, .args = args, .arg_count = 5};
+    struct sw_request r = {0};
+    assert_true(shard_write(w.shard, &set, &r.slot));
+    sw_settle(&w);
+    const uint64_t batches = w.batches_seen;
+    w.wall_ms += IMPORT_PAUSE_MS - 1000;
+    w.now_us += (uint64_t)(IMPORT_PAUSE_MS - 1000) * 1000;
+    sw_settle(&w);
+    assert_int_equal(keyspace_size(shard_keyspace(w.shard), 0), 1);
+    assert_int_equal(w.batches_seen, batches);
+    w.wall_ms += 1000;
+    w.now_us += 1000000;
+    sw_settle(&w);
+    assert_int_equal(keyspace_size(shard_keyspace(w.shard), 0), 0);
+    sw_request_clear(&r);
+    sw_clear(&w);
+}
+
 /* --- eviction --------------------------------------------------------------------------------- */
 
 static void set_setting(struct sw_world *w, struct bytes name, struct bytes value)
@@ -874,6 +901,7 @@ int main(void)
         cmocka_unit_test(a_read_of_a_due_key_waits_for_the_log),
         cmocka_unit_test(the_time_of_entries_that_delete_what_is_due_is_told),
         cmocka_unit_test(the_leaders_timer_deletes_what_is_due),
+        cmocka_unit_test(the_leaders_timer_waits_for_the_end_of_an_import),
         cmocka_unit_test(the_leader_keeps_the_databases_within_maxmemory),
         cmocka_unit_test(a_large_request_travels_in_parts),
         cmocka_unit_test(a_shard_is_awaited_while_somebody_has_no_answer),
