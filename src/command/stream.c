@@ -72,6 +72,11 @@ static bool parse_limit(struct exec *x, uint32_t n, struct add *a)
 static bool check_trim(struct exec *x, struct add *a, bool is_add)
 {
     const char *error = NULL;
+    /* Redis passes "~" on as "=" with the bound that it reached, and leaves LIMIT standing. */
+    if (x->is_replayed && !a->trim.approximate) {
+        a->has_limit = false;
+        a->trim.limit = 0;
+    }
     if (a->trim.limit > 0 && a->trim.by == TRIM_NONE)
         error = "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy";
     else if (!is_add && a->trim.by == TRIM_NONE)
@@ -126,7 +131,8 @@ static bool parse_id(struct exec *x, uint32_t n, struct add *a)
     if (!arg_new_stream_id(x, n, &a->id, &a->has_seq))
         return false;
     a->has_id = true;
-    const bool goes = a->producer_at == 0 || x->user == ACL_NODE_USER; /* a source tells the id */
+    const bool goes = a->producer_at == 0 || x->is_replayed ||
+                      x->user == ACL_NODE_USER; /* a source tells the id */
     if (!goes)
         reply_error(x, "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
     return goes;
@@ -243,7 +249,10 @@ static bool was_added(struct exec *x, struct stream *s, const struct produced *d
 static void remember(struct exec *x, struct stream *s, const struct produced *d)
 {
     struct stream_producers p;
+    struct produced known = *d;
     producers_get(&s->object, &p);
+    if (x->is_replayed && producers_find(&s->object, &p, keyspace_now(x->keyspace), &known))
+        return;
     producers_add(s, &p, keyspace_now(x->keyspace), d);
     producers_put(s, &p);
 }
@@ -254,8 +263,13 @@ static void add_entry(struct exec *x, struct stream *s, const struct add *a)
     struct produced d;
     if (a->producer_at > 0) {
         name_entry(x, a, &d);
-        if (was_added(x, s, &d))
+        /* A source has judged by its own clock: it tells an id where it added, else "*". */
+        if (!(x->is_replayed && a->has_id) && was_added(x, s, &d))
             return;
+        if (x->is_replayed && !a->has_id) {
+            reply_null(x);
+            return;
+        }
     }
     const char *error = choose_id(x, s, a, &id);
     if (error != NULL) {

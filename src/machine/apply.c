@@ -28,6 +28,7 @@ void exec_begin(struct machine *m, struct exec *x, const struct request *r)
         .user = r->user,
         .acl = m->acl,
         .level = m->level,
+        .is_replayed = import_source_sent(m, r),
     };
 }
 

@@ -145,6 +145,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_SPANS 8 /* many elements are deleted as a range: keyspace/object_span.h */
 #define FEATURE_LEVEL_PREPARE 9 /* nodes tell each other of large writes: node/prepare.c */
 #define FEATURE_LEVEL_IMPORT_SOURCE 10 /* REQUEST_IMPORTED */
+#define FEATURE_LEVEL_FOLLOWS_ALL 10 /* a source's PUBLISH, PFCOUNT; exec.is_replayed */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 
 /* In the payload of a CONFIG entry, of any format: also one that this build cannot read further.

@@ -199,8 +199,13 @@ static bool is_known(struct machine *m, const struct resp_request *r, struct exe
     const struct command *c =
         command_at_level(command_find(r->args, (uint32_t)r->arg_count, NULL), m->level);
     x->command = c;
-    return c != NULL && !(c->flags & CMD_NOT_YET) &&
-           ((c->flags & (CMD_WRITE | CMD_MACHINE)) || command_is_effect(x));
+    if (c == NULL || (c->flags & CMD_NOT_YET))
+        return false;
+    if (c->flags & (CMD_WRITE | CMD_MACHINE))
+        return true;
+    /* Sources also pass on PUBLISH and PFCOUNT. They run on all nodes, as in a transaction. */
+    x->in_exec = m->level >= FEATURE_LEVEL_FOLLOWS_ALL;
+    return command_is_effect(x);
 }
 
 /* What running its commands takes. */
@@ -222,6 +227,7 @@ static bool run_one(struct source *s, const struct resp_request *r)
         return true;
     buf_reset(&s->reply);
     exec_begin(m, &x, &request);
+    x.is_replayed = m->level >= FEATURE_LEVEL_FOLLOWS_ALL;
     x.arena = &s->arena;
     x.settings = &s->settings;
     x.chance = s->run->chance;

@@ -30,14 +30,14 @@ static bool has_imported_within(const struct machine *m, uint64_t now_ms, uint64
     return m->imported_ms != 0 && m->imported_ms <= now_ms && now_ms - m->imported_ms < span_ms;
 }
 
-static bool is_imported(const struct machine *m, const struct request *r)
+bool import_source_sent(const struct machine *m, const struct request *r)
 {
     return (r->flags & REQUEST_IMPORTED) != 0 && m->level >= FEATURE_LEVEL_IMPORT_SOURCE;
 }
 
 void import_source_begin(struct machine *m, const struct request *r)
 {
-    if (!is_imported(m, r))
+    if (!import_source_sent(m, r))
         return;
     keyspace_set_due(m->keyspace, DUE_STAYS);
     const uint64_t now_ms = keyspace_now(m->keyspace);
@@ -51,7 +51,7 @@ void import_source_begin(struct machine *m, const struct request *r)
 
 void import_source_end(struct machine *m, const struct request *r)
 {
-    if (is_imported(m, r))
+    if (import_source_sent(m, r))
         keyspace_set_due(m->keyspace, follow_due_rule(m));
 }
 

@@ -161,6 +161,7 @@ const char *follow_refusal(const struct machine *m, const struct exec *x);
 #define IMPORT_ROW_SIZE 8
 
 void import_source_load(struct machine *m);
+bool import_source_sent(const struct machine *m, const struct request *r);
 /* Around each request of a client; a read has made the keyspace read-only before. */
 void import_source_begin(struct machine *m, const struct request *r);
 void import_source_end(struct machine *m, const struct request *r);

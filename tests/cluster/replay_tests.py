@@ -2,18 +2,23 @@
 from __future__ import annotations
 
 import contextlib
+import random
 import signal
 import subprocess
 import time
-from typing import Iterator
+from typing import Any, Iterator
 
 from acl_tests import login, refused
 from avow import Client, Cluster
 from follow_tests import BACKLOG, has_all, is_connected, wait_until
-from import_tests import IMPORT, Source, check_same, run_import, sources, url_of
+from grammar_tests import EDGES, SEED, Drawer, commands, filling
+from import_tests import IMPORT, LIBRARY, READ, Source, check_same, run_import, sources, url_of
 
-LOGGED = ("--appendonly", "yes", "--appendfsync", "always")
+LOGGED = ("--appendonly", "yes", "--appendfsync", "no")  # with everysec it may write late
 LIFE_MS = 1500
+DRAWS = 30  # of each command
+NOT_DRAWN = {b"server", b"connection", b"cluster", b"transactions", b"scripting"}  # groups
+DIGESTS = ["IFDEQ", "IFDNE"]  # Redis 8.8 answers a wrong one twice
 
 
 @contextlib.contextmanager
@@ -147,7 +152,77 @@ def a_command_of_a_log_may_have_over_a_million_arguments() -> None:
         check_same(source.client, cluster)
 
 
-TESTS = [a_replica_is_followed_in_the_database_of_its_stream, a_log_moves_deadlines_that_have_passed_since,
+def write_by_grammar(client: Client) -> None:
+    """All that a server passes on, in the forms that it gives it. Without numbers at which servers overflow."""
+    def is_passed_on(name: str) -> bool:
+        return name in ("pfcount", "publish", "spublish") or b"write" in client.call("COMMAND", "INFO", name)[0][2]
+
+    known = {name: facts for name, facts in sorted(commands(client.call("COMMAND", "DOCS")).items())
+             if facts["group"] not in NOT_DRAWN and name != "pfdebug" and is_passed_on(name)}
+    assert len(known) > 90, len(known)
+    drawer = Drawer(random.Random(SEED), sorted({facts["group"].decode() for facts in known.values()}))
+    for name in known:
+        drawn = [drawer.command(name, known[name]) for _ in range(DRAWS)]
+        for words in [*(w for i in "01" for w in filling(drawer.group, "%s:%s" % (drawer.group, i), 200)), *drawn]:
+            if not set(words) & {*EDGES, *DIGESTS} and len(words) > 1 and words[1] not in ("NX", "XX"):
+                for each in (["MULTI"], words, ["EXEC"]):  # nothing waits there
+                    refused(client, *each)
+
+
+def write_what_is_not_drawn(client: Client) -> None:
+    client.call("FUNCTION", "LOAD", LIBRARY)
+    functions = client.call("FUNCTION", "DUMP")
+    client.call("SET", "dumped", "value")
+    for words in (["RESTORE", "restored", 0, client.call("DUMP", "dumped"), "IDLETIME", 100], ["FUNCTION", "DELETE", "lib"],
+                  ["FUNCTION", "RESTORE", functions], ["FUNCTION", "LOAD", "REPLACE", LIBRARY], ["FUNCTION", "FLUSH", "ASYNC"],
+                  ["MULTI"], ["FUNCTION", "LOAD", LIBRARY], ["INCR", "count"], ["EXEC"], ["SWAPDB", 0, 1], ["FLUSHDB", "ASYNC"],
+                  ["SWAPDB", 1, 0], ["SCRIPT", "LOAD", "return 1"], ["SCRIPT", "FLUSH"],
+                  ["EVAL", "redis.call('INCR', 'count') redis.call('PUBLISH', 'other', 1)", 0],
+                  ["XADD", "capped", "MAXLEN", "~", 10, "LIMIT", 1000, "*", "field", 1],
+                  ["PFADD", "visitors", "a"], ["PFCOUNT", "visitors"]):
+        client.call(*words)
+
+
+def lasting_values(client: Client) -> dict[bytes, Any]:
+    """But for the count that Redis keeps in a HyperLogLog."""
+    values = {}
+    for key in client.call("KEYS", "*"):
+        kind = client.call("TYPE", key)
+        if kind in READ and client.call("TTL", key) == -1:
+            value = client.call(READ[kind][0], key, *READ[kind][1:])
+            if kind == b"zset":
+                value[1::2] = map(float, value[1::2])
+            values[key] = (value[:8] + value[16:] if kind == b"string" and value.startswith(b"H") else
+                           sorted(value) if kind in (b"set", b"hash") else value)
+    return values
+
+
+def all_that_a_source_passes_on_is_followed() -> None:
+    for program in sources():
+        with Cluster(1, namespaces=False) as cluster, Cluster(1) as copy, Source(program, *BACKLOG, *LOGGED) as source:
+            cluster.form()
+            node = cluster.nodes[0]
+            node.call("REPLICAOF", *source.address)
+            wait_until(lambda: is_connected(node), "the cluster does not follow")
+            listener = Client(node.address)
+            listener.call("SUBSCRIBE", "news")
+            write_by_grammar(source.client)
+            write_what_is_not_drawn(source.client)
+            source.client.call("PUBLISH", "news", "the end")
+            wait_until(lambda: has_all(node, source) or node.info("replication").get("master_link_problem"), "no end")
+            assert is_connected(node), node.info("replication")
+            assert listener.receive() == [b"message", b"news", b"the end"]
+            node.call("REPLICAOF", "NO", "ONE")
+            copy.form()
+            copy.nodes[0].call("FLUSHALL")
+            run_import(source.file("appendonlydir"), "--to", url_of(copy))
+            for client in (Client(node.address), Client(copy.nodes[0].address)):
+                wait_until(lambda: lasting_values(client) == lasting_values(source.client), "the values differ", 10)
+                assert client.call("FCALL", "twice", 0, 21) == 42
+
+
+TESTS = [all_that_a_source_passes_on_is_followed,
+         a_replica_is_followed_in_the_database_of_its_stream, a_log_moves_deadlines_that_have_passed_since,
          a_late_stream_moves_deadlines_that_have_passed_since, a_log_goes_into_an_older_cluster_with_a_warning,
          an_import_source_reads_what_is_due_and_needs_the_right_to_configure,
          a_command_of_a_log_may_have_over_a_million_arguments]

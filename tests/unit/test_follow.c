@@ -97,6 +97,25 @@ static void what_is_refused_is_not_passed_over(void **state)
     world_clear(&w);
 }
 
+static void what_a_source_passes_on_beside_writes_runs_from_its_level_on(void **state)
+{
+    (void)state;
+    static const char stream[] = "*3\r\n$7\r\nPUBLISH\r\n$1\r\nc\r\n$1\r\nm\r\n"
+                                 "*3\r\n$8\r\nSPUBLISH\r\n$1\r\nc\r\n$1\r\nm\r\n"
+                                 "*2\r\n$7\r\nPFCOUNT\r\n$1\r\nh\r\n";
+    struct world w;
+    init(&w);
+    const uint64_t run_number = begin(&w);
+    place(&w, run_number, FOLLOW_STREAMS, 0);
+    assert_non_null(strstr(apply(&w, run_number, 0, stream), "PUBLISH is refused"));
+    world_raise_level(&w, FEATURE_LEVEL_FOLLOWS_ALL);
+    assert_string_equal(apply(&w, run_number, 0, stream), "+OK\r\n");
+    assert_true(bytes_equal(buf_bytes(&w.events), BYTES("publish c m|spublish c m|")));
+    const char *const said = apply(&w, run_number, strlen(stream), "*1\r\n$4\r\nINFO\r\n");
+    assert_non_null(strstr(said, "does not have"));
+    world_clear(&w);
+}
+
 static void clients_only_read_and_whoever_waited_is_told(void **state)
 {
     (void)state;
@@ -149,6 +168,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_command_of_the_source_counts_once_whoever_sends_it),
         cmocka_unit_test(what_is_refused_is_not_passed_over),
+        cmocka_unit_test(what_a_source_passes_on_beside_writes_runs_from_its_level_on),
         cmocka_unit_test(clients_only_read_and_whoever_waited_is_told),
         cmocka_unit_test(keys_go_when_the_source_says_so),
     };

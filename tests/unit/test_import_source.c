@@ -2,6 +2,8 @@
 
 #include "test.h"
 
+#include <string.h>
+
 #include "machine_world.h"
 
 #define BEGIN_MS 5000000
@@ -110,6 +112,21 @@ static void a_clock_that_is_set_back_ends_the_pause(void **state)
     world_clear(&w);
 }
 
+static void a_stream_takes_the_forms_that_a_source_passes_on(void **state)
+{
+    (void)state;
+    struct world w;
+    init(&w, FEATURE_LEVEL_IMPORT_SOURCE);
+    import(&w, "XADD s IDMP producer same 1-0 f v");
+    import(&w, "XADD s IDMP producer same 2-0 f v"); /* there it was forgotten meanwhile */
+    w.clock_ms += (uint64_t)2 * 86400 * 1000;
+    import(&w, "XADD s IDMP producer same * f v"); /* there it was still known */
+    assert_string_equal(read_now(&w, "XLEN s"), ":2\r\n");
+    assert_string_equal(import(&w, "XTRIM s MAXLEN = 0 LIMIT 1"), ":2\r\n");
+    assert_non_null(strstr(run(&w, "XTRIM s MAXLEN = 0 LIMIT 1"), "-ERR syntax error"));
+    world_clear(&w);
+}
+
 static void below_its_level_the_flag_means_nothing(void **state)
 {
     (void)state;
@@ -129,6 +146,7 @@ int main(void)
         cmocka_unit_test(a_read_in_the_log_sees_what_is_due_and_pauses_nothing),
         cmocka_unit_test(the_pause_outlasts_a_restart_and_ends_by_itself),
         cmocka_unit_test(a_clock_that_is_set_back_ends_the_pause),
+        cmocka_unit_test(a_stream_takes_the_forms_that_a_source_passes_on),
         cmocka_unit_test(below_its_level_the_flag_means_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
