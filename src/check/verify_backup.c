@@ -69,8 +69,10 @@ static int verify_series(const char *dir)
         if (backup_path(dir, number, path, &e) == STATUS_OK)
             mistakes += verify_one(path);
     }
-    if (numbers.size == 0)
+    if (numbers.size == 0) {
         printf("no backup is whole yet\n");
+        mistakes++;
+    }
     buf_clear(&numbers);
     return mistakes;
 }

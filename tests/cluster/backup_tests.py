@@ -338,6 +338,7 @@ def a_snapshot_calls_a_backup_off():
             assert time.monotonic() < end, "no snapshot was installed"
             time.sleep(0.05)
         assert os.listdir(series) == ["SERIES"]
+        assert "no backup is whole" in check("verify", series, want=1)
         try:  # one at a time
             first = Client(late.address)
             first.send("RAFT", "BACKUP", series)
