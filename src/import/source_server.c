@@ -32,7 +32,6 @@ struct replica {
     struct progress *progress;
     struct error *e;
     redisContext *c;     /* the replication connection; its reader is not used behind PSYNC */
-    redisContext *asker; /* tells how far the source is */
     struct input in;
     struct psync answer;
     uint64_t stream; /* position of the input there */
@@ -46,6 +45,13 @@ static bool stop(struct replica *r, const char *format, const char *detail)
     if (r->e->status == STATUS_OK)
         (void)!fail(r->e, STATUS_IO, format, detail);
     return false;
+}
+
+static const char *why_not(const redisContext *c, const redisReply *reply)
+{
+    return reply == NULL                      ? c->errstr
+           : reply->type == REDIS_REPLY_ERROR ? reply->str
+                                              : "an unexpected reply";
 }
 
 /* --- a full copy ------------------------------------------------------------------------------ */
@@ -79,15 +85,22 @@ static void acknowledge(struct replica *r)
     psync_acknowledge(r->c, applied(r));
 }
 
+/* Over a new connection: the source closes one that is idle for its "timeout". */
 static bool source_offset(struct replica *r, uint64_t *offset)
 {
-    redisReply *reply = redisCommand(r->asker, "INFO replication");
+    redisContext *c = address_connect(&r->o->address, r->e);
+    if (c == NULL)
+        return false;
+    redisReply *reply = redisCommand(c, "INFO replication");
     const char *line = reply != NULL && reply->type == REDIS_REPLY_STRING
                            ? strstr(reply->str, "master_repl_offset:")
                            : NULL;
     const bool right = line != NULL && sscanf(line, "master_repl_offset:%" SCNu64, offset) == 1;
+    if (!right)
+        stop(r, "the source does not tell its offset: %s", why_not(c, reply));
     freeReplyObject(reply);
-    return right || stop(r, "the source does not tell its offset: %s", r->asker->errstr);
+    redisFree(c);
+    return right;
 }
 
 /* Waits for bytes, a second at the most. */
@@ -125,7 +138,7 @@ static bool follow(struct replica *r)
 
 /* --- SCAN and DUMP ---------------------------------------------------------------------------- */
 
-/* Of a key that is gone meanwhile DUMP is nil. */
+/* Of a key that is gone meanwhile DUMP is nil; if it goes just behind that, its time is -2. */
 static bool take_key(struct replica *r, uint32_t db, const redisReply *name, uint64_t now_ms)
 {
     redisReply *payload = NULL, *ttl = NULL;
@@ -136,13 +149,14 @@ static bool take_key(struct replica *r, uint32_t db, const redisReply *name, uin
     else if (payload->type == REDIS_REPLY_ERROR || ttl->type != REDIS_REPLY_INTEGER)
         right = stop(r, "the source does not give its keys: %s",
                      payload->type == REDIS_REPLY_ERROR ? payload->str : ttl->str);
-    else if (payload->type == REDIS_REPLY_STRING && payload->len > RDB_FOOTER_SIZE) {
+    else if (payload->type == REDIS_REPLY_STRING && payload->len > RDB_FOOTER_SIZE &&
+             ttl->integer != -2) {
         const struct rdb_key key = {.db = db,
                                     .type = (uint8_t)payload->str[0],
                                     .name = bytes_of(name->str, name->len),
                                     .payload = bytes_of(payload->str, payload->len),
                                     .expire_ms =
-                                        ttl->integer > 0 ? now_ms + (uint64_t)ttl->integer : 0};
+                                        ttl->integer >= 0 ? now_ms + (uint64_t)ttl->integer : 0};
         right = target_restore(r->target, &key);
     }
     freeReplyObject(payload);
@@ -185,7 +199,9 @@ static bool scan_libraries(struct replica *r)
                 right = target_library(r->target, bytes_of(library->element[j + 1]->str,
                                                            library->element[j + 1]->len));
     }
-    freeReplyObject(reply); /* an error: before 7.0 there are none */
+    if (right && reply->type == REDIS_REPLY_ERROR && !strstr(reply->str, "unknown command"))
+        target_lacks_libraries(r->target, reply->str); /* before 7.0 there are none */
+    freeReplyObject(reply);
     return right;
 }
 
@@ -197,7 +213,7 @@ static bool scan_all(struct replica *r)
     redisReply *reply = redisCommand(r->c, "INFO keyspace");
     bool right = reply != NULL && reply->type == REDIS_REPLY_STRING;
     if (!right)
-        stop(r, "the source does not tell its databases: %s", r->c->errstr);
+        stop(r, "the source does not tell its databases: %s", why_not(r->c, reply));
     right = right && target_keep_order(r->target); /* SCAN may tell a key twice */
     const char *line = right ? reply->str : "";
     while (right && (line = strstr(line, "\ndb")) != NULL) {
@@ -206,7 +222,7 @@ static bool scan_all(struct replica *r)
         redisReply *selected = redisCommand(r->c, "SELECT %u", db);
         right = selected != NULL && selected->type == REDIS_REPLY_STATUS;
         if (!right)
-            stop(r, "the source does not let us into a database: %s", r->c->errstr);
+            stop(r, "the source does not let us into a database: %s", why_not(r->c, selected));
         freeReplyObject(selected);
         do
             right = right && scan_part(r, db, cursor);
@@ -252,16 +268,14 @@ bool source_server(const struct server_options *options, struct target *target,
     struct replica r = {.o = options, .target = target, .progress = progress, .e = e, .in.fd = -1};
     const struct sigaction action = {.sa_handler = on_signal};
     r.c = address_connect(&options->address, e);
-    r.asker = r.c == NULL ? NULL : address_connect(&options->address, e);
     if (options->follow) {
         sigaction(SIGINT, &action, NULL);
         sigaction(SIGTERM, &action, NULL);
     }
-    const bool right = r.asker != NULL && run(&r);
+    const bool right = r.c != NULL && run(&r);
     if (!right && e->status == STATUS_OK)
         *e = r.in.error.status != STATUS_OK ? r.in.error : *target_error(target);
     redisFree(r.c);
-    redisFree(r.asker);
     input_close(&r.in);
     return right;
 }

@@ -528,6 +528,12 @@ bool target_library(struct target *t, struct bytes source)
     return right;
 }
 
+void target_lacks_libraries(struct target *t, const char *why)
+{
+    fprintf(stderr, "libraries of functions, if the source has any, are left out: %s\n", why);
+    t->libraries_differ++;
+}
+
 /* Bytes of the largest argument of a whole request in RESP. */
 static uint64_t largest_argument(struct bytes request)
 {
@@ -547,7 +553,8 @@ void target_begin_replay(struct target *t)
     struct error e = {0};
     CHECK(t->lane == t->lanes && t->lane->count == 0);
     t->sign_us = clock_boot_us();
-    t->replays = become_import_source(t->lane->c, &e);
+    /* A lost connection is no refusal: the next one asks again. */
+    t->replays = become_import_source(t->lane->c, &e) || t->lane->c->err != 0;
     if (!t->replays)
         fprintf(stderr,
                 "the node refuses CLIENT IMPORT-SOURCE (%s); going on without: a key is lost if "

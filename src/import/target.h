@@ -41,6 +41,8 @@ bool target_is_empty(struct target *t, bool *is_empty);
 /* Each may wait for earlier replies. False: error says why, nothing more can be done. */
 bool target_restore(struct target *t, const struct rdb_key *key);
 bool target_library(struct target *t, struct bytes source);
+/* The source does not tell which it has. */
+void target_lacks_libraries(struct target *t, const char *why);
 /* Before anything is sent, if commands will follow the keys: these may move a deadline that has
  * passed by now, so the node is asked to keep what is due. If it refuses, the user is warned. */
 void target_begin_replay(struct target *t);

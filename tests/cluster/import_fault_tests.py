@@ -1,10 +1,14 @@
-"""import_fault_tests.py -- avow-import into a cluster that stalls or refuses."""
+"""import_fault_tests.py -- avow-import into a cluster that stalls or refuses, from a source that refuses or changes."""
 from __future__ import annotations
 
+import contextlib
+import socket
 import threading
 
-from avow import Cluster
+from avow import Client, Cluster
+from follow_tests import BACKLOG, wait_until
 from import_tests import Source, run_import, sources, url_of
+from replay_tests import following
 
 KEYS = 20000  # more than all connections have under way
 
@@ -37,7 +41,7 @@ def a_value_that_cannot_be_compared_is_not_called_absent() -> None:
 
 
 def a_command_that_fails_within_a_transaction_is_told() -> None:
-    with Cluster(1) as cluster, Source(sources()[0], "--appendonly", "yes", "--appendfsync", "always") as source:
+    with Cluster(1) as cluster, Source(sources()[0], "--appendonly", "yes", "--appendfsync", "no") as source:
         cluster.form()
         cluster.nodes[0].call("SET", "list", "a string")
         for words in (["MULTI"], ["INCR", "count"], ["RPUSH", "list", 1], ["EXEC"]):
@@ -47,5 +51,45 @@ def a_command_that_fails_within_a_transaction_is_told() -> None:
         assert "FLUSHALL" in text and "to go on" not in text, text
 
 
+def a_source_that_closes_idle_connections_is_followed_to_the_end() -> None:
+    with Cluster(1) as cluster, Source(sources()[0], *BACKLOG, "--timeout", "1") as source:
+        cluster.form()
+        with following(source, cluster):
+            wait_until(lambda: source.client.call("CLIENT", "LIST", "TYPE", "normal").count(b"\n") == 1, "idle ones stay")
+            source.client.call("SET", "last", 1)
+        assert cluster.nodes[0].call("GET", "last") == b"1"
+
+
+def serve_keys_that_end(listener: socket.socket, payload: bytes) -> None:
+    """A source before 7.0. Its keys are named by what PTTL says of them just behind their DUMP."""
+    requests = Client.__new__(Client)
+    requests.socket, requests.buffer = listener.accept()[0], b""
+    replies = {b"INFO": b"$12\r\n\ndb0:keys=3\n\r\n", b"SELECT": b"+OK\r\n", b"DUMP": b"$%d\r\n%s\r\n" % (len(payload), payload),
+               b"SCAN": b"*2\r\n$1\r\n0\r\n*3\r\n$2\r\n-2\r\n$2\r\n-1\r\n$1\r\n0\r\n"}
+    with requests.socket, contextlib.suppress(ConnectionError):
+        while True:
+            name, *more = requests.receive()
+            requests.socket.sendall(b":%s\r\n" % more[0] if name == b"PTTL" else replies.get(name, b"-ERR unknown command\r\n"))
+
+
+def a_key_that_ends_while_it_is_scanned_does_not_live_for_ever() -> None:
+    with Cluster(1) as cluster, socket.create_server(("127.0.0.1", 0)) as listener:
+        cluster.form()
+        node = cluster.nodes[0]
+        threading.Thread(target=serve_keys_that_end, args=(listener, node.call("DUMP", "formed")), daemon=True).start()
+        node.call("FLUSHALL")
+        run_import("redis://%s:%d" % listener.getsockname(), "--scan", "--to", url_of(cluster))
+        assert node.call("KEYS", "*") == [b"-1"]
+
+
+def functions_that_a_source_does_not_show_are_told_as_missing() -> None:
+    with Cluster(1) as cluster, Source(sources()[0]) as source:
+        cluster.form()
+        source.client.call("ACL", "SETUSER", "reader", "on", ">secret", "~*", "+@all", "-function")
+        text = run_import("redis://reader:secret@%s:%d" % source.address, "--scan", "--to", url_of(cluster), status=2)
+        assert "are left out: NOPERM" in text, text
+
+
 TESTS = [a_copy_outlasts_a_lost_majority, a_value_that_cannot_be_compared_is_not_called_absent,
-         a_command_that_fails_within_a_transaction_is_told]
+         a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
+         a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing]
