@@ -408,7 +408,26 @@ def users_of_an_acl_file_arrive() -> None:
             assert str(e).startswith("NOPERM"), e
 
 
-TESTS = [a_save_leaves_little_for_one_sync,
+def users_of_an_acl_file_have_its_rights_and_no_others() -> None:
+    """The file takes its rights from the user that imports it, before its last line."""
+    with Cluster(1) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("ACL", "SETUSER", "worker", "on", "nopass", "~*", "+@all")
+        users, log = os.path.join(cluster.directory, "users.acl"), os.path.join(cluster.directory, "empty.aof")
+        with open(users, "w", encoding="ascii") as file, open(log, "wb"):
+            file.write("user default on >secret ~app:* +get\nUSER admin on >secret +acl\n"
+                       "user worker on (~a(1)b +set) %s-get\n" % ("+get " * 5000))
+        assert "users: 3" in run_import(log, "--to", url_of(cluster), "--users", users)
+        admin = Client(node.address)
+        admin.call("AUTH", "admin", "secret")
+        rules = dict(line.decode().split(" ", 2)[1:] for line in admin.call("ACL", "LIST"))
+        assert rules["default"].endswith(" ~app:* resetchannels -@all +get"), rules
+        assert rules["worker"].endswith(" resetchannels -@all (~a(1)b resetchannels -@all +set)"), rules
+        assert "nopass" not in rules["worker"] and "~*" not in rules["worker"], rules
+
+
+TESTS = [users_of_an_acl_file_have_its_rights_and_no_others, a_save_leaves_little_for_one_sync,
          a_dump_file_arrives_whole_and_again_changes_nothing, an_append_only_directory_arrives,
          a_server_that_runs_is_followed_until_the_cut_over, a_server_that_forbids_psync_is_scanned,
          damaged_files_are_named_before_a_key_is_sent, a_saved_file_is_loaded_by_redis,
