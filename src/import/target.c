@@ -291,6 +291,8 @@ static bool on_other(struct target *t, const struct request *r, const redisReply
 {
     if ((reply = error_in(reply)) == NULL)
         return true;
+    if (starts_with(reply, "ERR EXEC without MULTI")) /* Redis 6.2 writes such, and reads them */
+        return true;
     if (r->sent == SENT_SELECT)
         return give_up(t, "the source has more databases (raise 'databases')", reply->str);
     return give_up(t, "a command or library of the source is refused", reply->str);

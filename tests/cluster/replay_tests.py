@@ -152,6 +152,16 @@ def a_command_of_a_log_may_have_over_a_million_arguments() -> None:
         check_same(source.client, cluster)
 
 
+def an_exec_too_many_is_passed_over_as_redis_does() -> None:
+    with Cluster(1) as cluster:
+        cluster.form()
+        cluster.nodes[0].call("FLUSHALL")
+        with open(cluster.directory + "/appendonly.aof", "wb") as file:
+            file.write(b"*1\r\n$4\r\nexec\r\n*2\r\n$4\r\nINCR\r\n$5\r\ncount\r\n")
+        run_import(file.name, "--to", url_of(cluster))
+        assert cluster.nodes[0].call("GET", "count") == b"1"
+
+
 def write_by_grammar(client: Client) -> None:
     """All that a server passes on, in the forms that it gives it. Without numbers at which servers overflow."""
     def is_passed_on(name: str) -> bool:
@@ -221,7 +231,7 @@ def all_that_a_source_passes_on_is_followed() -> None:
                 assert client.call("FCALL", "twice", 0, 21) == 42
 
 
-TESTS = [all_that_a_source_passes_on_is_followed,
+TESTS = [all_that_a_source_passes_on_is_followed, an_exec_too_many_is_passed_over_as_redis_does,
          a_replica_is_followed_in_the_database_of_its_stream, a_log_moves_deadlines_that_have_passed_since,
          a_late_stream_moves_deadlines_that_have_passed_since, a_log_goes_into_an_older_cluster_with_a_warning,
          an_import_source_reads_what_is_due_and_needs_the_right_to_configure,
