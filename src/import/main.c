@@ -169,8 +169,8 @@ static int run(const struct arguments *a)
     target_free(target);
     if (!right) {
         failed(&e);
-        fputs(has_replayed ? "Commands of the source were run, and a second run cannot go on "
-                             "behind them: remove what has arrived (FLUSHALL), then run it again.\n"
+        fputs(has_replayed ? "Commands of the source were run, which a second run would repeat: "
+                             "it needs an empty cluster.\n"
                            : "What is told above is done; run it again to go on.\n",
               stderr);
         return 1;

@@ -580,7 +580,11 @@ void target_keep_replaying(struct target *t)
 
 bool target_select(struct target *t, uint32_t db)
 {
-    return target_keep_order(t) && select_db(t, db);
+    bool right = target_keep_order(t);
+    do /* a new connection forgets it */
+        right = right && select_db(t, db) && target_finish(t);
+    while (right && !t->lane->has_selected);
+    return right;
 }
 
 bool target_command(struct target *t, struct bytes request, bool selects)

@@ -48,7 +48,7 @@ def a_command_that_fails_within_a_transaction_is_told() -> None:
             source.client.call(*words)
         text = run_import(source.file("appendonlydir"), "--to", url_of(cluster), "--replace", status=1)
         assert "is refused: WRONGTYPE" in text, text
-        assert "FLUSHALL" in text and "to go on" not in text, text
+        assert "needs an empty cluster" in text and "to go on" not in text, text
 
 
 def a_source_that_closes_idle_connections_is_followed_to_the_end() -> None:
