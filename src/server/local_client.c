@@ -77,16 +77,15 @@ void client_no_touch(struct server *s, struct conn *c, struct exec *x)
 }
 
 /* Valkey asks for the setting import-mode first. Here the right to set it is enough. */
-static bool may_import(struct conn *c, const struct exec *x)
+static bool may_import(struct conn *c)
 {
     const struct bytes words[] = {BYTES("config"), BYTES("set"), BYTES("import-mode"),
                                   BYTES("yes")};
-    struct exec asked = *x;
-    struct acl_denial denial;
-    asked.args = words;
-    asked.arg_count = ARRAY_COUNT(words);
-    asked.command = command_find(words, asked.arg_count, NULL);
-    return acl_check(conn_user(c), &asked, &denial);
+    const uint32_t count = ARRAY_COUNT(words);
+    struct buf unsaid = {0};
+    const bool may = acl_permits(c, command_find(words, count, NULL), words, count, &unsaid);
+    buf_clear(&unsaid);
+    return may;
 }
 
 void client_import_source(struct server *s, struct conn *c, struct exec *x)
@@ -96,7 +95,7 @@ void client_import_source(struct server *s, struct conn *c, struct exec *x)
         reply_syntax_error(x);
     } else if (is_on && s->status.level < FEATURE_LEVEL_IMPORT_SOURCE) {
         reply_error(x, "ERR Server is not in import mode: all members must run the newer version");
-    } else if (is_on && !may_import(c, x)) {
+    } else if (is_on && !may_import(c)) {
         reply_error(x, "NOPERM an import pauses expiry for all, and takes the right to CONFIG SET");
     } else {
         c->session.imports = is_on;

@@ -124,6 +124,7 @@ def an_import_source_reads_what_is_due_and_needs_the_right_to_configure() -> Non
         node = cluster.nodes[0]
         node.call("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-config|set")
         assert refused(login(node, "app", "secret"), "CLIENT", "IMPORT-SOURCE", "ON").startswith("NOPERM")
+        assert b"config|set" in node.call("ACL", "LOG")[0]
         for end in (["CLIENT", "IMPORT-SOURCE", "OFF"], ["RESET"]):
             client = Client(node.address)
             client.call("CLIENT", "IMPORT-SOURCE", "ON")
