@@ -83,6 +83,7 @@ struct consensus {
     struct queue batches; /* struct own_batch, rising */
     uint64_t batches_term, batches_last;
     uint64_t batches_moved_us; /* when one was settled or sent again */
+    uint64_t batches_probe; /* refused: only the first from this number on may go; 0: all may */
     bool batches_wait; /* the leader was busy: not before the next tick */
     struct proposer origins[ORIGINS_MAX];
     uint32_t origin_count;

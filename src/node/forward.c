@@ -15,7 +15,8 @@
 #include "base/log.h"
 #include "base/panic.h"
 
-#define RESEND_ELECTIONS 2 /* election timeouts without one of our batches settled */
+#define RESEND_ELECTIONS 2        /* election timeouts without one of our batches settled, */
+#define RESEND_BYTES (128u << 10) /* and one more for so much of the copy: it takes the link, too */
 
 void forward_settled(struct consensus *c, uint64_t number)
 {
@@ -24,6 +25,8 @@ void forward_settled(struct consensus *c, uint64_t number)
         if (b->number > number)
             return;
         next = queue_next(&c->batches, at);
+        if (b->number >= c->batches_probe)
+            c->batches_probe = 0;
         queue_remove(at);
         block_unref(b->block);
         free(b);
@@ -46,7 +49,7 @@ void forward_mail(struct consensus *c, const struct consensus_mail *mail)
     if (mail->term != c->batches_term) {
         forward_close(c);
         c->batches_term = mail->term;
-        c->batches_last = 0;
+        c->batches_last = c->batches_probe = 0;
     }
     CHECK(mail->batch > c->batches_last); /* the shard numbers and mails them in order */
     if (queue_is_empty(&c->batches))
@@ -74,15 +77,19 @@ static void unsent_behind(struct consensus *c, uint64_t last)
 void forward_resend(struct consensus *c)
 {
     c->batches_wait = false;
+    c->batches_probe = 0;
     c->batches_moved_us = c->now_us;
     unsent_behind(c, 0);
 }
 
+/* Each batch behind a lost one is refused, and all of them while the leader is busy: so only the
+ * first goes again, and the others when it is settled. */
 void forward_from(struct consensus *c, const struct wire_propose_from *from)
 {
     if (from->term != c->batches_term || from->term != c->term || from->boot != c->boot)
         return;
     unsent_behind(c, from->last);
+    c->batches_probe = from->last + 1;
     c->batches_wait = from->busy;
 }
 
@@ -126,8 +133,14 @@ static bool batch_go(struct consensus *c, struct own_batch *b)
  * if none is, one copy is all that a slow cluster has to bear. */
 static void ask_for_gaps(struct consensus *c)
 {
+    struct own_batch *newest = container_of(queue_last(&c->batches), struct own_batch, node);
+    const uint64_t elections = RESEND_ELECTIONS + newest->block->size / RESEND_BYTES;
+    if (c->now_us - c->batches_moved_us <= elections * election_us(c))
+        return;
     c->batches_moved_us = c->now_us;
-    container_of(queue_last(&c->batches), struct own_batch, node)->sent = false;
+    newest->sent = false;
+    if (c->batches_probe != 0)
+        unsent_behind(c, c->batches_probe - 1);
 }
 
 void forward_turn(struct consensus *c)
@@ -140,12 +153,13 @@ void forward_turn(struct consensus *c)
     }
     if (c->leader == 0 || c->batches_wait)
         return;
-    if (c->now_us - c->batches_moved_us > RESEND_ELECTIONS * election_us(c))
-        ask_for_gaps(c);
+    ask_for_gaps(c);
     for (struct queue_node *at = queue_first(&c->batches); at != NULL;
          at = queue_next(&c->batches, at)) {
         struct own_batch *b = container_of(at, struct own_batch, node);
         if (!b->sent && !batch_go(c, b))
+            return;
+        if (c->batches_probe != 0 && b->number >= c->batches_probe)
             return;
     }
 }

@@ -306,7 +306,7 @@ static void send_append(struct consensus *c, const struct raft_message *m)
 
 void peers_send(struct consensus *c, const struct raft_message *m)
 {
-    if (m->entry_count > 0) {
+    if (m->type == RAFT_MSG_APPEND) { /* also an empty one: ahead of others it would be refused */
         send_append(c, m);
         return;
     }

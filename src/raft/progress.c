@@ -25,6 +25,7 @@ void progress_init(struct progress *p, raft_node node, raft_index next_index)
     p->round_answered = 0;
     p->answer_rank = 0;
     p->vote = PROGRESS_VOTE_OPEN;
+    p->is_question_due = false;
     p->snapshot_running = false;
     p->snapshot_wait_ticks = 0;
     p->silent_ticks = 0;

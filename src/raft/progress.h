@@ -41,6 +41,7 @@ struct progress {
     uint32_t answer_rank;     /* among the answers to the last heartbeat to all, from 1; 0 = none */
     enum progress_vote vote;
     bool probe_sent;          /* PROBE: wait for the answer */
+    bool is_question_due;     /* it is silent: whether it has what was sent */
     bool is_broken;           /* its connection is: wait until it is heard */
     bool is_needed;           /* for a quorum: gets entries at once */
     bool snapshot_running;    /* asked of the driver, not ended */

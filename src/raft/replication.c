@@ -4,8 +4,9 @@
  * match_index; the largest index of the own term that a quorum holds durably is committed.
  * Follower: an APPEND continues our log at (index, log_term), or is refused with a hint.
  *
- * A lost APPEND shows as a refusal of the next one, or, if it was the last, as silence: after
- * PROBE_RETRY heartbeats or RESEND election times the leader goes back to match_index + 1. */
+ * A lost APPEND shows as a refusal of the next one. Silence may as well be a slow link or disk, to
+ * which copies would only add: so the leader asks, by an APPEND without entries behind those that
+ * it has sent. Entries go again only when an answer shows that they did not arrive. */
 
 #include <string.h>
 
@@ -13,11 +14,10 @@
 #include "base/panic.h"
 #include "raft/core.h"
 
-#define PROBE_RETRY_HEARTBEATS 2
+#define ASK_HEARTBEATS 2 /* of silence, before each question */
 #define LATE_TICKS 2 /* without an answer to what is on its way */
 #define LAG_BYTES_MAX (64u << 10) /* an entry larger than this goes to all at once */
 #define FLUSH_APPENDS 2 /* full ones to a peer at once; the next heartbeat waits for them */
-#define RESEND_ELECTIONS 2 /* longer than a slow disk needs: what is on its way need not go twice */
 
 /* Follower */
 
@@ -164,11 +164,14 @@ static void snapshot_ask(struct raft *r, struct progress *p)
     CHECK(fit);
 }
 
+/* A peer that answers a question but took no probe, say for lack of room, gets no whole window. */
 static void peer_accepted(struct raft *r, struct progress *p, raft_index matched)
 {
-    progress_matched(p, matched);
-    if (p->state == PROGRESS_PROBE ||
-        (p->state == PROGRESS_SNAPSHOT && p->match_index >= r->trail.base_index))
+    const bool is_news = progress_matched(p, matched);
+    if (p->state == PROGRESS_PROBE && !is_news && p->match_index < r->trail.last_index)
+        progress_probe(p, p->next_index);
+    else if (p->state == PROGRESS_PROBE ||
+             (p->state == PROGRESS_SNAPSHOT && p->match_index >= r->trail.base_index))
         progress_replicate(p);
     else if (p->inflight_count == 0)
         p->stalled_ticks = 0;
@@ -272,11 +275,8 @@ void replication_tick(struct raft *r)
             p->listening_ticks--;
         if (!p->probe_sent && p->inflight_count == 0)
             continue;
-        const uint32_t patience = p->state == PROGRESS_PROBE
-                                      ? PROBE_RETRY_HEARTBEATS * r->options.heartbeat_ticks
-                                      : RESEND_ELECTIONS * r->options.election_ticks;
-        if (++p->stalled_ticks >= patience)
-            progress_probe(p, p->state == PROGRESS_PROBE ? p->next_index : p->match_index + 1);
+        if (++p->stalled_ticks % (ASK_HEARTBEATS * r->options.heartbeat_ticks) == 0)
+            p->is_question_due = true;
     }
 }
 
@@ -419,6 +419,17 @@ static uint32_t entries_to_send(const struct raft *r, const struct progress *p, 
     return count;
 }
 
+static void append_new(struct raft *r, struct progress *p, uint32_t count)
+{
+    const raft_index prev = p->next_index - 1;
+    struct raft_message *m = message_new(r, RAFT_MSG_APPEND, p->node);
+    m->index = prev;
+    m->log_term = trail_term(&r->trail, prev);
+    m->entry_count = count;
+    m->commit_index = r->commit_index;
+    p->is_question_due = false; /* any APPEND is one */
+}
+
 /* One APPEND, of so many bytes; false when the window does not admit it. */
 static bool append_send(struct raft *r, struct progress *p, uint32_t *bytes)
 {
@@ -430,11 +441,7 @@ static bool append_send(struct raft *r, struct progress *p, uint32_t *bytes)
         return false;
 
     const raft_index prev = p->next_index - 1;
-    struct raft_message *m = message_new(r, RAFT_MSG_APPEND, p->node);
-    m->index = prev;
-    m->log_term = trail_term(&r->trail, prev);
-    m->entry_count = count;
-    m->commit_index = r->commit_index;
+    append_new(r, p, count);
     progress_sent(p, prev + count, *bytes);
 
     p->told_commit = MAX(p->told_commit, MIN(r->commit_index, prev + count));
@@ -456,9 +463,11 @@ static void peer_flush(struct raft *r, struct progress *p)
         uint32_t bytes;
         r->output.has_more = r->output.has_more || room == 0;
         if (room == 0 || !append_send(r, p, &bytes))
-            return;
+            break;
         room -= MIN(room, bytes);
     }
+    if (p->is_question_due)
+        append_new(r, p, 0);
 }
 
 void replication_flush(struct raft *r)

@@ -426,7 +426,7 @@ static void ask(struct sim *s, uint32_t at, struct writer *w, const char *const 
 /* When its process ends its connections do, so that the leader knows without a timeout. */
 static bool nothing_is_popped_for_clients_of_a_node_that_was_killed(void)
 {
-    struct sim *s = open_stage(6100, false);
+    struct sim *s = open_stage(6101, false); /* a seed whose node 1 has room for the push */
     for (uint32_t i = 0; i < EXTRA; i++)
         ask(s, 2, &stage.extra[i], (const char *const[4]){"BLPOP", "queue", "0"});
     sim_run_until(s, s->now_us + TIMEOUT_US);

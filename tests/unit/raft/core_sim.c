@@ -208,6 +208,10 @@ void sim_crash(struct sim *s, struct sim_node *n)
     CHECK(n->core != NULL);
     raft_close(n->core);
     n->core = NULL;
+    /* A sole voter leads before its vote is durable. Nobody has heard of such a term (net_add). */
+    for (raft_term term = n->disk.hard.current_term + 1; term <= n->term; term++)
+        if (s->leader_of[term] == n->id)
+            s->leader_of[term] = 0;
     writes_clear(n);
     for (size_t i = 0; i < n->held_count; i++)
         free(n->held[i]);
@@ -513,7 +517,12 @@ static void queue_write(struct sim *s, struct sim_node *n, const struct raft_wri
 
 static void net_add(struct sim *s, struct sim_message *message)
 {
-    check_vote(s, &message->m);
+    const struct raft_message *m = &message->m;
+    const bool is_pre_vote = m->type == RAFT_MSG_PRE_VOTE || m->type == RAFT_MSG_PRE_VOTE_REPLY;
+    if (!is_pre_vote && m->term > s->nodes[m->from - 1].disk.hard.current_term)
+        sim_fail(s, "node %llu speaks in term %llu before that is durable",
+                 (unsigned long long)m->from, (unsigned long long)m->term);
+    check_vote(s, m);
     if (s->net_count == SIM_NET_MAX) {
         const size_t victim = (size_t)prng_below(&s->prng, SIM_NET_MAX);
         free(s->net[victim]);

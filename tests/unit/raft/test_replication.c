@@ -210,6 +210,32 @@ static void messages_and_windows_are_bounded_in_bytes(void **state)
     story_close(&t);
 }
 
+/* Node 2 answers heartbeats only: within two of them it is asked whether it has entry prev. */
+static void assert_asks(struct story *t, raft_index prev)
+{
+    for (int i = 0; i < 2 * STORY_HEARTBEAT; i++) {
+        story_receive(t, &(struct raft_message){.type = RAFT_MSG_HEARTBEAT_REPLY, .from = 2,
+                                                .term = story_status(t).term});
+        assert_null(story_sent(t, RAFT_MSG_APPEND, 2));
+        story_tick(t, 1);
+        const struct raft_message *m = story_sent(t, RAFT_MSG_APPEND, 2);
+        if (m == NULL)
+            continue;
+        assert_int_equal(m->index, prev);
+        assert_int_equal(m->entry_count, 0);
+        return;
+    }
+    fail_msg("node 2 is not asked");
+}
+
+static void refuse(struct story *t, raft_index prev, raft_index last_held)
+{
+    story_receive(t, &(struct raft_message){.type = RAFT_MSG_APPEND_REPLY, .from = 2,
+                                            .term = t->out.term, .reject = true, .round = prev,
+                                            .index = last_held,
+                                            .log_term = story_term(t, last_held)});
+}
+
 static void a_lost_append_is_sent_again(void **state)
 {
     (void)state;
@@ -229,15 +255,58 @@ static void a_lost_append_is_sent_again(void **state)
     assert_int_equal(m->entry_count, 2);
     story_ack(&t, 2, 4);
     story_propose(&t, 10); /* lost, and nothing comes behind it */
-    bool again = false;
-    for (int i = 0; i < 5 * STORY_ELECTION && !again; i++) {
-        story_tick(&t, 1);
-        m = story_sent(&t, RAFT_MSG_APPEND, 2);
-        again = m != NULL && m->index == 4 && m->entry_count == 1;
-        story_receive(&t, &(struct raft_message){.type = RAFT_MSG_HEARTBEAT_REPLY, .from = 2,
-                                                 .term = story_status(&t).term});
+    assert_asks(&t, 5);
+    refuse(&t, 5, 4);
+    m = story_sent(&t, RAFT_MSG_APPEND, 2);
+    assert_non_null(m);
+    assert_int_equal(m->index, 4);
+    assert_int_equal(m->entry_count, 1);
+    story_close(&t);
+}
+
+static void a_slow_peer_gets_no_copies(void **state)
+{
+    (void)state;
+    struct story t;
+    story_open(&t, &(struct story_setup){TERMS(1)});
+    story_lead(&t);
+    story_persist(&t);
+    for (int i = 0; i < 10; i++) /* behind the probe */
+        assert_asks(&t, 1);
+    story_ack(&t, 2, 2);
+    story_propose(&t, 10);
+    story_propose(&t, 10);
+    for (int i = 0; i < 10; i++)
+        assert_asks(&t, 4);
+    story_ack(&t, 2, 3);
+    assert_null(story_sent(&t, RAFT_MSG_APPEND, 2));
+    story_ack(&t, 2, 4);
+    assert_int_equal(story_status(&t).peers[0].inflight_count, 0);
+    story_close(&t);
+}
+
+/* As one does whose disk is full. */
+static void who_drops_entries_gets_one_append_at_a_time(void **state)
+{
+    (void)state;
+    struct story t;
+    story_open(&t, &(struct story_setup){TERMS(1), .append_bytes_max = 10});
+    story_lead(&t);
+    story_persist(&t);
+    story_ack(&t, 2, 2);
+    for (int i = 0; i < 5; i++)
+        story_propose(&t, 10);
+    assert_asks(&t, 7);
+    refuse(&t, 7, 2);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(story_count(&t, RAFT_MSG_APPEND), 1);
+        assert_int_equal(story_sent(&t, RAFT_MSG_APPEND, 2)->entry_count, 1);
+        assert_asks(&t, 2);
+        story_ack(&t, 2, 2);
     }
-    assert_true(again);
+    story_ack(&t, 2, 3);
+    assert_int_equal(story_status(&t).peers[0].state, PROGRESS_REPLICATE);
+    assert_true(story_count(&t, RAFT_MSG_APPEND) > 1);
     story_close(&t);
 }
 
@@ -730,7 +799,9 @@ static void a_broken_connection_goes_back_to_probing(void **state)
                                              .term = s.term});
     assert_int_equal(story_sent(&t, RAFT_MSG_APPEND, 2)->entry_count, 1);
     story_input(&t, &(struct raft_input){.type = RAFT_UNREACHABLE, .node = 2});
-    story_tick(&t, 2 * STORY_HEARTBEAT); /* and if it says nothing, it is tried all the same */
+    story_tick(&t, 2 * STORY_HEARTBEAT); /* and if it says nothing, it is asked all the same */
+    assert_int_equal(story_sent(&t, RAFT_MSG_APPEND, 2)->entry_count, 0);
+    story_ack(&t, 2, 2);
     assert_int_equal(story_sent(&t, RAFT_MSG_APPEND, 2)->entry_count, 1);
     story_close(&t);
 }
@@ -761,6 +832,8 @@ int main(void)
         cmocka_unit_test(proposals_of_a_turn_share_a_write_and_a_message),
         cmocka_unit_test(messages_and_windows_are_bounded_in_bytes),
         cmocka_unit_test(a_lost_append_is_sent_again),
+        cmocka_unit_test(a_slow_peer_gets_no_copies),
+        cmocka_unit_test(who_drops_entries_gets_one_append_at_a_time),
         cmocka_unit_test(replies_wait_for_the_write_of_what_they_claim),
         cmocka_unit_test(what_a_later_write_replaced_is_not_persisted),
         cmocka_unit_test(no_more_writes_are_given_out_than_may_be_outstanding),
