@@ -113,6 +113,7 @@ struct consensus {
     uint64_t relay_mailed, relay_taken; /* bytes to the shard; taken by it */
     uint64_t relay_stamp, relay_asked;  /* newest received; asked the leader about */
     bool listens; uint64_t listen_us; /* clients wait for what others write; when to say so again */
+    bool is_relay_jammed;                  /* publishers are to wait */
     uint64_t relay_streams, relay_dropped; /* begun in this life; frames */
 
     struct space space;

@@ -66,6 +66,15 @@ struct fetch {
     size_t position; /* entries of block handed on already */
 };
 
+/* Relayed frames on a peer's data connection, in portions (relay_peers.c). Positions count the
+ * bytes of all frames that the transport was given for it. */
+struct relay_flow {
+    uint64_t given, written; /* positions; the second as last seen */
+    uint64_t portion_end;    /* position behind the last whole portion */
+    size_t portion_bytes;    /* relayed since */
+    uint64_t moved_us;       /* when written rose, or nothing waited */
+};
+
 struct peer {
     raft_node node; /* 0 = a free place */
     struct peer_address address; /* as the transport was told */
@@ -87,6 +96,7 @@ struct peer {
     bool wall_known;
     uint8_t space; /* enum space_level, as it says */
     uint64_t relay_stream, relay_sequence; /* of the last relayed frame on this connection */
+    struct relay_flow flow;
     bool relay_news;             /* up[CHANNEL_DATA] is to be told to the shard */
     struct fetch *fetch;         /* under way */
     struct queue waiting;        /* struct held_message: APPENDs behind the fetch */

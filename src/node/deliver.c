@@ -157,6 +157,7 @@ static void mail_status(struct consensus *c)
         .space = (uint8_t)c->space.level,
         .space_own = (uint8_t)c->space.own,
         .service = (uint8_t)service,
+        .is_relay_jammed = c->is_relay_jammed,
     };
     c->status_due = !mailbox_send(c->o.outbox, &m);
     c->told_service = service;

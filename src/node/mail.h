@@ -56,7 +56,8 @@ enum shard_mail_kind {
     MAIL_FLUSH,     /* .index: flush as soon as it is applied, for MAIL_DURABLE */
     MAIL_READ_INDEX,/* .read_id .ok .index .clock_ms: the leader's clock when it was asked */
     MAIL_STATUS,    /* .role .term .leader .commit_index .voters .space .space_own
-                       .service .batch_max; .index: applied by a majority and not here, else 0 */
+                       .service .batch_max .is_relay_jammed; .index: applied by a majority and not
+                       here, else 0 */
     MAIL_SILENT,    /* .node: we lead, and it seems to be dead */
     MAIL_RELAYED,   /* of a MAIL_RELAY of another node: .node .boot .stream .sequence .index (stamp)
                        .block */
@@ -75,7 +76,7 @@ struct shard_mail {
     uint8_t role; /* enum raft_role */
     uint8_t space, space_own; /* enum space_level */
     uint8_t service;          /* enum service */
-    bool ok;
+    bool ok, is_relay_jammed;
     uint32_t voters;
     struct block *block;
     struct admin *admin;

@@ -117,7 +117,7 @@ tests_unit_test_relay_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 CONSENSUS_TEST_LIBS = $(NODE_LIBS) $(CMOCKA_LIBS)
 NODE_CONSENSUS_TESTS = tests/unit/test_membership tests/unit/test_levels tests/unit/test_leader_clock tests/unit/test_pace tests/unit/test_leader_books tests/unit/test_log_cut tests/unit/test_newcomer tests/unit/test_copies tests/unit/test_orders \
-	tests/unit/test_wire tests/unit/test_raft_trace tests/unit/test_node_parts tests/fuzz/fuzz_wire
+	tests/unit/test_links tests/unit/test_wire tests/unit/test_raft_trace tests/unit/test_node_parts tests/fuzz/fuzz_wire
 check_PROGRAMS += $(NODE_CONSENSUS_TESTS)
 
 tests_unit_test_consensus_SOURCES = tests/unit/test_consensus.c tests/unit/consensus_net.h \
@@ -144,6 +144,11 @@ tests_unit_test_orders_SOURCES = tests/unit/test_orders.c tests/unit/consensus_n
 	tests/unit/consensus_net.c tests/unit/consensus_net_tools.c src/machine/entry.c
 tests_unit_test_orders_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_orders_LDADD = $(CONSENSUS_TEST_LIBS)
+
+tests_unit_test_links_SOURCES = tests/unit/test_links.c tests/unit/consensus_net.h \
+	tests/unit/consensus_net.c tests/unit/consensus_net_tools.c src/machine/entry.c
+tests_unit_test_links_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_links_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_leader_clock_SOURCES = tests/unit/test_leader_clock.c tests/unit/test.h \
 	src/machine/entry.c

@@ -219,16 +219,19 @@ void peers_send_frame(struct consensus *c, raft_node to, enum peer_channel chann
     if (c->lives.is_outlived && !lives_lets_through(bytes_data(parts[0])[1]))
         return;
     c->messages_sent++;
+    struct peer *p = channel == CHANNEL_DATA ? peer_find(c, to) : NULL;
+    if (p != NULL)
+        p->flow.given += size_of(parts, part_count);
     if (is_watched(&c->o.sight))
         show_sent(c, to, parts, part_count);
     c->o.transport.send(c->o.transport.context, to, channel, parts, part_count);
 }
 
+/* An APPEND_REPLY must not wait behind the batches of its node: commits depend on it. */
 static enum peer_channel channel_of(enum raft_message_type type)
 {
     switch (type) {
     case RAFT_MSG_APPEND:
-    case RAFT_MSG_APPEND_REPLY:
     case RAFT_MSG_SNAPSHOT:
     case RAFT_MSG_SNAPSHOT_REPLY:
         return CHANNEL_DATA;

@@ -47,6 +47,8 @@ struct transport_port {
     /* Where the others think that this node is. If it has moved, one of them may be there now. May
      * be NULL. */
     void (*place)(void *context, const struct peer_address *address);
+    /* Bytes of frames that the connection has not taken yet. NULL: it takes all at once. */
+    size_t (*unsent)(void *context, uint64_t to, enum peer_channel channel);
 };
 
 /* --- log writer ------------------------------------------------------------------------------- */

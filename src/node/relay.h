@@ -22,6 +22,7 @@ struct relay {
     struct buf out;    /* of this turn, for out_to */
     uint64_t out_to;
     int peers_up;
+    bool is_jammed;    /* as consensus tells */
     size_t held_count; /* of all senders */
     uint64_t taken, told; /* bytes out of the mailbox; as consensus knows */
     uint64_t lost;     /* gaps */

@@ -3,9 +3,12 @@
  *   shard -- MAIL_RELAY --> relay_send -- WIRE_RELAY --> relay_receive -- MAIL_RELAYED --> shard
  *   shard -- MAIL_PREPARE -----------> -- WIRE_PREPARE -------------> -- MAIL_TO_PREPARE --> shard
  *
- * At most once, and never waited for: what finds no connection or no room is gone. Frames of a
- * connection are numbered from 1, so that the receiver sees when some were lost. That a connection
- * came to stand, or is gone, is told to the shard, and never lost.
+ * At most once: what finds no connection or no room is gone. Frames of a connection are numbered
+ * from 1, so that the receiver sees when some were lost. That a connection came to stand, or is
+ * gone, is told to the shard, and never lost.
+ *
+ * Entries and batches share the connection, and wait behind what is relayed. So publishers wait
+ * while a second portion is whole and the first still unsent; not for a peer that takes nothing.
  *
  * A stamp is of a committed entry. Who has not heard yet that it is committed asks the leader, lest
  * the message waits for a heartbeat. So does, again and again, who has clients that wait for what
@@ -18,6 +21,8 @@
 
 #define RELAY_BYTES_MAX ((uint64_t)32 << 20) /* mailed to the shard and not taken yet */
 #define RELAY_ROOM_KEPT (MAIL_ROOM_KEPT / 2) /* relayed frames leave room for all else */
+#define PORTION_BYTES ((size_t)256 << 10)
+#define STILL_ELECTIONS 5 /* a slow connection takes a third of its socket's buffer at a time */
 
 static void send_to(struct consensus *c, struct peer *p, const struct consensus_mail *mail)
 {
@@ -33,6 +38,24 @@ static void send_to(struct consensus *c, struct peer *p, const struct consensus_
         step_quietly(c, &(struct raft_input){.type = RAFT_COMMIT_WANTED, .node = p->node});
     const struct bytes parts[] = {buf_bytes(&c->out), block_bytes(mail->block)};
     peers_send_frame(c, p->node, CHANNEL_DATA, parts, ARRAY_COUNT(parts));
+    p->flow.portion_bytes += parts[1].size;
+}
+
+static bool is_jammed(struct consensus *c, struct peer *p)
+{
+    const struct transport_port *t = &c->o.transport;
+    struct relay_flow *f = &p->flow;
+    if (f->portion_bytes < PORTION_BYTES || t->unsent == NULL)
+        return false;
+    const uint64_t written = f->given - MIN(f->given, t->unsent(t->context, p->node, CHANNEL_DATA));
+    if (written > f->written || written >= f->portion_end)
+        f->moved_us = c->now_us;
+    f->written = MAX(f->written, written);
+    if (written < f->portion_end)
+        return c->now_us - f->moved_us < STILL_ELECTIONS * election_us(c);
+    f->portion_end = f->given;
+    f->portion_bytes = 0;
+    return false;
 }
 
 void relay_send(struct consensus *c, const struct consensus_mail *mail)
@@ -148,9 +171,16 @@ void relay_turn(struct consensus *c)
         ask_commit(c);
         ask_while_listening(c);
     }
+    bool is_any_jammed = false;
     for (size_t i = 0; i < PEERS_MAX; i++) {
         struct peer *p = &c->peers[i];
-        if (p->node != 0 && p->relay_news)
+        if (p->node == 0)
+            continue;
+        if (p->relay_news)
             p->relay_news = !tell(c, p->node, p->up[CHANNEL_DATA]);
+        is_any_jammed = is_jammed(c, p) || is_any_jammed;
     }
+    if (is_any_jammed != c->is_relay_jammed)
+        c->status_due = c->again = true;
+    c->is_relay_jammed = is_any_jammed;
 }

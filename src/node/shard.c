@@ -195,6 +195,7 @@ static void take_status(struct shard *s, const struct shard_mail *mail)
     s->paced_us = s->batch_max == 0 ? s->now_us : s->paced_us;
     s->batch_max = mail->batch_max;
     s->backlog.majority = mail->index;
+    s->relay.is_jammed = mail->is_relay_jammed;
     s->status_term = mail->term;
     s->term = MAX(s->term, mail->term);
     if (changed)
@@ -411,6 +412,7 @@ void shard_status(const struct shard *s, struct shard_status *status)
         .space_own = s->space_own,
         .is_alone = s->is_alone,
         .is_behind = s->backlog.is_behind,
+        .is_relay_jammed = s->relay.is_jammed,
         .service = s->service,
         .level = machine_level(s->machine),
         .ready = s->ready,

@@ -566,8 +566,10 @@ static void on_writable(evutil_socket_t fd, short what, void *context)
         return;
     }
     if (c->state != CONN_CONNECTING) {
+        struct peers *p = c->peers;
         c->waits_writable = false;
         conn_write(c);
+        wake(p); /* publishers may wait for that */
         return;
     }
     const int outcome = peer_socket_outcome(fd);

@@ -280,6 +280,12 @@ static void port_send(void *context, uint64_t to, enum peer_channel channel,
     peer_conn_soon(c);
 }
 
+static size_t port_unsent(void *context, uint64_t to, enum peer_channel channel)
+{
+    const struct link *l = link_find(context, to, channel);
+    return l == NULL || l->conn == NULL || l->conn->state != CONN_UP ? 0 : l->conn->out.size;
+}
+
 static void port_peer(void *context, uint64_t node, const struct peer_address *address)
 {
     struct peers *p = context;
@@ -312,5 +318,5 @@ static void port_place(void *context, const struct peer_address *address)
 
 struct transport_port peers_transport(struct peers *p)
 {
-    return (struct transport_port){p, port_send, port_peer, port_place};
+    return (struct transport_port){p, port_send, port_peer, port_place, port_unsent};
 }

@@ -495,10 +495,17 @@ const char *dispatch_moves(struct slot *slot)
     return refusal_lacks_space(s, CMD_WRITE | CMD_DENY_OOM) ? refusal_space(s) : NULL;
 }
 
+static bool publishes(uint32_t flags)
+{
+    return (flags & CMD_PUBSUB) != 0 && (flags & CMD_MAY_REPLICATE) != 0;
+}
+
 /* A command of its own, outside of MULTI. */
 static enum dispatch dispatch_plain(struct incoming *in)
 {
     const uint32_t flags = in->command->flags;
+    if (publishes(flags) && in->conn->server->status.is_relay_jammed)
+        return DISPATCH_LATER;
     const bool needs_nothing = (flags & (CMD_NOT_YET | CMD_PURE)) != 0;
     if (needs_nothing || runs_here(in, in->command)) {
         in->conn->server->run.asked_us = in->conn->server->now_us;

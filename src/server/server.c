@@ -283,6 +283,8 @@ static void look_at_shard(struct server *s)
     }
     if (s->is_full && status->room != ROOM_LATER)
         resume_for_room(s);
+    if (before.is_relay_jammed && !status->is_relay_jammed)
+        conns_resume(s);
 }
 
 static void note_shard_latencies(struct server *s)
