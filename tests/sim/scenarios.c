@@ -86,18 +86,25 @@ static bool write_for(struct sim *s, uint64_t for_us)
     return true;
 }
 
-static struct sim *open_stage_with(uint64_t seed, bool acked, uint64_t log_keep_bytes,
-                                   const char *profile)
+static struct sim *open_stage_by(struct sim_options options, const char *profile)
 {
     struct sim *s = &stage.sim;
     memset(stage.writers, 0, sizeof(stage.writers));
     memset(stage.extra, 0, sizeof(stage.extra));
-    const struct sim_options options = {
-        .seed = seed, .profile = sim_profile_find(profile), .node_count = NODES, .acked = acked,
-        .log_keep_bytes = log_keep_bytes, .verbose = is_verbose};
+    options.profile = sim_profile_find(profile);
+    options.node_count = NODES;
+    options.verbose = is_verbose;
     if (sim_form(s, &options))
         write_for(s, TIMEOUT_US);
     return s;
+}
+
+static struct sim *open_stage_with(uint64_t seed, bool acked, uint64_t log_keep_bytes,
+                                   const char *profile)
+{
+    const struct sim_options options = {
+        .seed = seed, .acked = acked, .log_keep_bytes = log_keep_bytes};
+    return open_stage_by(options, profile);
 }
 
 static struct sim *open_stage(uint64_t seed, bool acked)
@@ -426,7 +433,7 @@ static void ask(struct sim *s, uint32_t at, struct writer *w, const char *const 
 /* When its process ends its connections do, so that the leader knows without a timeout. */
 static bool nothing_is_popped_for_clients_of_a_node_that_was_killed(void)
 {
-    struct sim *s = open_stage(6101, false); /* a seed whose node 1 has room for the push */
+    struct sim *s = open_stage_by((struct sim_options){.seed = 6100, .all_cache = true}, "calm");
     for (uint32_t i = 0; i < EXTRA; i++)
         ask(s, 2, &stage.extra[i], (const char *const[4]){"BLPOP", "queue", "0"});
     sim_run_until(s, s->now_us + TIMEOUT_US);

@@ -107,6 +107,7 @@ struct sim_options {
     uint64_t replace_dead_ms;
     uint64_t log_keep_bytes; /* 0 = the default, never reached: no log is cut, no snapshot sent */
     bool acked; /* a connection whose answers are cut off ends, as by TCP's user timeout */
+    bool all_cache; /* else some nodes have no row cache, and take no request while they flush */
     bool verbose;
     bool traced; /* what each raft core is given is recorded */
 };

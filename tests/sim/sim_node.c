@@ -209,7 +209,7 @@ static enum status open_shard(struct sim *s, struct sim_node *n, struct error *e
         .self = n->node_id,
         .boot = n->boot,
         .store = n->store,
-        .cache_bytes = sim_random(s, 4) == 0 ? 0 : 1 << 20,
+        .cache_bytes = sim_random(s, 4) == 0 && !s->options.all_cache ? 0 : 1 << 20,
         .inbox = n->to_shard,
         .outbox = n->to_consensus,
         .clock = {n, node_wall_ms, node_boot_us},
