@@ -16,7 +16,7 @@ static const char help[] =
     "Copies all databases, deadlines and functions into a node of AvowDB. SOURCE is a dump.rdb, "
     "an\n"
     "AOF file, an appendonlydir, or redis://[user[:password]@]host[:port] of a server that runs\n"
-    "(rediss:// with TLS).\n"
+    "(rediss:// with TLS); - reads a file from the standard input.\n"
     "\n"
     "  --to ADDRESS    the node; default redis://127.0.0.1:6379\n"
     "  --replace       keys that are there get the value of the source; without it they stay\n"
@@ -122,7 +122,7 @@ static int parse(int argc, char **argv, struct arguments *a)
         else if (strcmp(argv[i], "--verify") == 0 && has_value) {
             if (!parse_verify(argv[++i], &a->target.verify))
                 return usage_error("--verify takes none, sample or all, not ", argv[i]);
-        } else if (argv[i][0] == '-')
+        } else if (argv[i][0] == '-' && argv[i][1] != '\0')
             return usage_error("no such option, or it lacks its value: ", argv[i]);
         else if (a->source != NULL)
             return usage_error("one source at a time; this is a second one: ", argv[i]);

@@ -6,7 +6,7 @@ libimport_a_SOURCES = %D%/address.c %D%/address.h %D%/commands.c %D%/commands.h 
 	%D%/delivery.c %D%/delivery.h %D%/sidecar.c %D%/sidecar.h %D%/spool.c %D%/spool.h %D%/tunnel.c %D%/tunnel.h
 
 bin_PROGRAMS += avow-import
-avow_import_SOURCES = %D%/main.c %D%/digest.c %D%/digest.h %D%/progress.c %D%/progress.h \
+avow_import_SOURCES = %D%/main.c %D%/digest.c %D%/digest.h %D%/file_list.c %D%/file_list.h %D%/progress.c %D%/progress.h \
 	%D%/sender.c %D%/source.h %D%/source_files.c %D%/source_server.c %D%/target.c %D%/target.h \
 	%D%/users.c %D%/users.h
 avow_import_CFLAGS = $(AM_CFLAGS) $(HIREDIS_CFLAGS)

@@ -3,75 +3,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <dirent.h>
 
 #include "base/panic.h"
+#include "import/file_list.h"
 #include "import/source.h"
 
-#define FILES_MAX 4096 /* of a manifest */
-
 struct files {
-    char *paths[FILES_MAX]; /* in their order; owned */
-    size_t count;
+    struct file_list list;
     bool has_commands;
 };
-
-/* --- which files ------------------------------------------------------------------------------ */
-
-static void add_file(struct files *f, const char *dir, const char *name)
-{
-    const size_t size = strlen(dir) + strlen(name) + 2;
-    f->paths[f->count] = xmalloc(size);
-    snprintf(f->paths[f->count++], size, "%s%s%s", dir, *dir == '\0' ? "" : "/", name);
-}
-
-/* "file appendonly.aof.1.base.rdb seq 1 type b", as redis.conf would be quoted. History (h) is what
- * the server had not deleted yet. */
-static bool read_manifest(const char *dir, const char *name, struct files *f, struct error *e)
-{
-    char path[4096], line[1024], file[512], type;
-    snprintf(path, sizeof(path), "%s/%s", dir, name);
-    FILE *manifest = fopen(path, "re");
-    bool right = manifest != NULL;
-    while (right && fgets(line, sizeof(line), manifest) != NULL) {
-        if (*line == '#' || line[strspn(line, " \t\r\n")] == '\0')
-            continue;
-        right = (sscanf(line, "file \"%511[^\"]\" seq %*u type %c", file, &type) == 2 ||
-                 sscanf(line, "file %511s seq %*u type %c", file, &type) == 2) &&
-                strchr(file, '/') == NULL && f->count < FILES_MAX;
-        if (right && type != 'h')
-            add_file(f, dir, file);
-    }
-    if (manifest != NULL)
-        fclose(manifest);
-    if (!right)
-        (void)!fail(e, STATUS_CORRUPT, "%s: a manifest that cannot be read", path);
-    return right;
-}
-
-static bool find_manifest(const char *dir, struct files *f, struct error *e)
-{
-    char name[512] = "";
-    DIR *entries = opendir(dir);
-    for (struct dirent *entry; entries != NULL && (entry = readdir(entries)) != NULL;) {
-        const size_t size = strlen(entry->d_name);
-        if (size > 9 && strcmp(entry->d_name + size - 9, ".manifest") == 0)
-            snprintf(name, sizeof(name), "%s", entry->d_name);
-    }
-    if (entries != NULL)
-        closedir(entries);
-    if (*name != '\0')
-        return read_manifest(dir, name, f, e);
-    (void)!fail(e, STATUS_NOT_FOUND,
-                "%s: a directory without a manifest: name its dump.rdb, or the "
-                "appendonlydir in it",
-                dir);
-    return false;
-}
-
-/* --- looking through, and sending ------------------------------------------------------------- */
 
 static bool pass_key(void *context, const struct rdb_key *key)
 {
@@ -133,7 +73,7 @@ static bool read_file(struct files *f, size_t i, struct target *target, struct p
         .key = pass_key, .library = pass_library, .left_out = pass_left_out};
     struct sender sender = {target, p, &in};
     const struct rdb_visitor send = sender_visitor(&sender);
-    bool right = input_open(&in, f->paths[i]);
+    bool right = file_list_open(&f->list, i, &in);
     if (right && target != NULL)
         p->total = in.size;
     if (right && rdb_is_next(&in))
@@ -143,7 +83,7 @@ static bool read_file(struct files *f, size_t i, struct target *target, struct p
     if (right && target != NULL && !input_at_end(&in))
         right = target_select(target, 0);
     if (right)
-        right = read_commands(&in, target, p, i + 1 == f->count);
+        right = read_commands(&in, target, p, i + 1 == f->list.count);
     if (!right)
         *e = in.error.status != STATUS_OK || target == NULL ? in.error : *target_error(target);
     input_close(&in);
@@ -171,23 +111,15 @@ bool source_files(const char *path, struct target *target, struct progress *prog
                   struct error *e)
 {
     struct files *f = xcalloc(1, sizeof(*f));
-    struct stat s;
-    bool right = stat(path, &s) == 0;
-    if (!right)
-        (void)!fail(e, STATUS_NOT_FOUND, "%s: there is no such file", path);
-    else if (S_ISDIR(s.st_mode))
-        right = find_manifest(path, f, e);
-    else
-        add_file(f, "", path);
-    for (size_t i = 0; right && i < f->count; i++)
+    bool right = file_list_find(path, &f->list, e);
+    for (size_t i = 0; right && i < f->list.count; i++)
         right = read_file(f, i, NULL, progress, e);
     right = right && may_fill(f, target, target_replaces(target), e);
     if (right && f->has_commands)
         target_begin_replay(target);
-    for (size_t i = 0; right && i < f->count; i++)
+    for (size_t i = 0; right && i < f->list.count; i++)
         right = read_file(f, i, target, progress, e);
-    for (size_t i = 0; i < f->count; i++)
-        free(f->paths[i]);
+    file_list_clear(&f->list);
     free(f);
     return right;
 }

@@ -16,7 +16,6 @@
 
 #define ACK_US 1000000
 #define SCAN_COUNT 1000
-#define SPOOL_RESERVE (UINT64_C(1) << 30) /* a node may have its data on that disk */
 
 static volatile sig_atomic_t is_asked_to_end;
 
@@ -234,17 +233,11 @@ static bool scan_all(struct replica *r)
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
-/* Not /tmp, which is often memory. */
-static const char *spool_dir(void)
-{
-    const char *dir = getenv("TMPDIR");
-    return dir != NULL && *dir != '\0' ? dir : "/var/tmp";
-}
-
 static bool run(struct replica *r)
 {
     const struct psync_question question = {
-        .id = "", .spool_dir = r->o->follow ? spool_dir() : NULL, .spool_reserve = SPOOL_RESERVE};
+        .id = "", .spool_dir = r->o->follow ? spool_default_dir() : NULL,
+        .spool_reserve = SPOOL_RESERVE};
     if (!r->o->scan && psync_ask(r->c, &question, &r->in, &r->answer, r->e))
         return copy_all(r) && (!r->o->follow || follow(r));
     const bool refused = r->answer.is_refused;

@@ -242,3 +242,10 @@ bool spool_has_more(const struct spool_end *end)
             return true;
     return poll(&more, 1, 0) > 0;
 }
+
+/* Not /tmp, which is often memory. */
+const char *spool_default_dir(void)
+{
+    const char *dir = getenv("TMPDIR");
+    return dir != NULL && *dir != '\0' ? dir : "/var/tmp";
+}

@@ -13,6 +13,10 @@
 #include "base/bytes.h"
 #include "base/status.h"
 
+/* Of avow-import: where it keeps what it cannot send yet, and the bytes that it leaves free. */
+const char *spool_default_dir(void);
+#define SPOOL_RESERVE (UINT64_C(1) << 30) /* a node may have its data on that disk */
+
 /* The file has no name, and takes at most a third of the free space above reserve. Without room,
  * the source has to wait. */
 struct spool_options {

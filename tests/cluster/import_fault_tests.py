@@ -2,12 +2,15 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import socket
+import subprocess
 import threading
+from pathlib import Path
 
 from avow import Client, Cluster
 from follow_tests import BACKLOG, wait_until
-from import_tests import Source, run_import, sources, url_of
+from import_tests import IMPORT, Source, run_import, sources, url_of
 from replay_tests import following
 
 KEYS = 20000  # more than all connections have under way
@@ -90,6 +93,43 @@ def functions_that_a_source_does_not_show_are_told_as_missing() -> None:
         assert "are left out: NOPERM" in text, text
 
 
-TESTS = [a_copy_outlasts_a_lost_majority, a_value_that_cannot_be_compared_is_not_called_absent,
+def a_pipe_is_read_whole_or_named() -> None:
+    with Cluster(1) as cluster, Source(sources()[0]) as source:
+        cluster.form()
+        source.client.call("SET", "large", os.urandom(1 << 20))
+        source.client.call("SAVE")
+        whole = Path(source.file("dump.rdb")).read_bytes()
+        for name, sent, place, status, says in (
+                ("-", b"", "/var/tmp", 1, "the standard input is empty"),
+                ("-", whole[:-100], "/var/tmp", 1, "ends in the middle"),
+                ("-", whole, source.file("none"), 1, "cannot be kept in"),
+                ("/dev/stdin", whole, "/var/tmp", 0, "1 keys restored")):
+            assert cluster.nodes[0].call("EXISTS", "large") == 0
+            done = subprocess.run([IMPORT, name, "--to", url_of(cluster)], input=sent, capture_output=True, check=False,
+                                  env={**os.environ, "TMPDIR": place})
+            assert done.returncode == status and says.encode() in done.stdout + done.stderr, done
+        assert cluster.nodes[0].call("GET", "large") == source.client.call("GET", "large")
+
+
+def a_manifest_is_never_guessed() -> None:
+    with Cluster(1) as cluster, Source(sources()[0], "--appendonly", "yes") as source:
+        cluster.form()
+        cluster.nodes[0].call("FLUSHALL")
+        source.client.call("SET", "key", 1)
+        home, to = Path(source.file("appendonlydir")), ("--to", url_of(cluster))
+        (home / "other.aof.manifest").write_text("")
+        assert "several manifests" in run_import(home, *to, status=1)
+        assert "names no file" in run_import(home / "other.aof.manifest", *to, status=1)
+        run_import(home / "appendonly.aof.manifest", *to)
+        assert cluster.nodes[0].call("GETDEL", "key") == b"1"
+        (home / "other.aof.manifest").rename(home / "temp-appendonly.aof.manifest")
+        run_import(home, *to)
+        assert cluster.nodes[0].call("GETDEL", "key") == b"1"
+        (home / "new.aof").write_text("")
+        assert "0 keys and commands" in run_import(home / "new.aof", *to)
+
+
+TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed,
+         a_copy_outlasts_a_lost_majority, a_value_that_cannot_be_compared_is_not_called_absent,
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
          a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing]

@@ -3,6 +3,8 @@
 AVOW_SOURCE_SERVERS=PROGRAM:PROGRAM... names further servers (redis-server 8, valkey-server 9) to copy from."""
 from __future__ import annotations
 
+import gzip
+import lzma
 import os
 import shutil
 import signal
@@ -249,11 +251,13 @@ def damaged_files_are_named_before_a_key_is_sent() -> None:
         before = cluster.nodes[0].call("DBSIZE")
         for damaged, says in ((whole[:len(whole) // 2], "ends in the middle"),
                               (whole.replace(b"nineteen", b"Nineteen"), "damaged"),
-                              (b"", "avow-import"), (b"PK\x03\x04" + whole, "a command is expected")):
+                              (b"", "is empty"), (b"PK\x03\x04" + whole, "is a zip archive"),
+                              (gzip.compress(whole), "gzip -dc"), (lzma.compress(whole), "xz -dc"),
+                              (b'{"error": "access denied"}', "neither an RDB file nor an AOF")):
             with open(source.file("bad.rdb"), "wb") as file:
                 file.write(damaged)
-            text = run_import(source.file("bad.rdb"), "--to", url_of(cluster), status=0 if not damaged else 1)
-            assert says in text or not damaged, text
+            text = run_import(source.file("bad.rdb"), "--to", url_of(cluster), status=1)
+            assert says in text, text
             assert cluster.nodes[0].call("DBSIZE") == before
         text = run_import(source.file("none.rdb"), status=1, *("--to", url_of(cluster)))
         assert "there is no such file" in text, text
