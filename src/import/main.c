@@ -144,11 +144,13 @@ static int parse(int argc, char **argv, struct arguments *a)
     return 0;
 }
 
-static int run(const struct arguments *a)
+static int run(const struct arguments *a, struct users *acl)
 {
     struct error e = {0};
     struct progress progress;
     uint64_t users = 0;
+    if (acl->path != NULL && !users_read(acl, &e))
+        return failed(&e);
     struct target *target = target_new(&a->target, &e);
     if (target == NULL)
         return failed(&e);
@@ -162,8 +164,8 @@ static int run(const struct arguments *a)
     progress_end(&progress, target_done(target));
     const bool all_well = target_report(target);
     const bool has_replayed = target_has_replayed(target);
-    if (right && a->users != NULL) {
-        right = import_users(a->users, &a->target.address, &users, &e);
+    if (right && acl->path != NULL) {
+        right = users_send(acl, &a->target.address, &users, &e);
         printf("users: %llu\n", (unsigned long long)users);
     }
     target_free(target);
@@ -190,5 +192,8 @@ int main(int argc, char **argv)
         return 0;
     }
     const int mistake = parse(argc, argv, &a);
-    return mistake != 0 ? mistake : run(&a);
+    struct users acl = {.path = a.users};
+    const int status = mistake != 0 ? mistake : run(&a, &acl);
+    buf_clear(&acl.lines);
+    return status;
 }

@@ -1,5 +1,6 @@
 /* source_files.c -- dump.rdb, appendonly.aof, appendonlydir. */
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +8,8 @@
 #include "base/panic.h"
 #include "import/file_list.h"
 #include "import/source.h"
+
+#define END_MARK_SIZE 40
 
 struct files {
     struct file_list list;
@@ -30,6 +33,14 @@ static bool pass_left_out(void *context, const struct rdb_key *key, const char *
 {
     (void)what;
     return pass_key(context, key);
+}
+
+/* redis-cli --rdb - cannot take back the mark that ends a transfer without a disk. */
+static void skip_end_mark(struct input *in)
+{
+    const int first = input_peek(in);
+    if (first > 0 && isxdigit(first) && in->position + END_MARK_SIZE == in->size)
+        (void)input_skip(in, END_MARK_SIZE); /* an error stays in it */
 }
 
 /* The last command of an AOF may be cut off where the server was killed. */
@@ -76,8 +87,11 @@ static bool read_file(struct files *f, size_t i, struct target *target, struct p
     bool right = file_list_open(&f->list, i, &in);
     if (right && target != NULL)
         p->total = in.size;
-    if (right && rdb_is_next(&in))
+    if (right && rdb_is_next(&in)) {
         right = rdb_file_read(&in, target == NULL ? &look : &send);
+        if (right)
+            skip_end_mark(&in);
+    }
     if (right && target == NULL && !input_at_end(&in))
         f->has_commands = true;
     if (right && target != NULL && !input_at_end(&in))

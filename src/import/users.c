@@ -14,7 +14,7 @@
 #define BLANKS " \t"
 
 struct line {
-    char *text; /* owned; NULL: none */
+    char *text; /* NULL: none */
     unsigned number;
 };
 
@@ -36,12 +36,8 @@ static bool is_of_user(const char *line, const char *user)
 static bool send_user(redisContext *c, struct line line, const char *path, struct error *e)
 {
     char *rest;
-    const char *first = strtok_r(line.text, BLANKS, &rest), *name = strtok_r(NULL, BLANKS, &rest);
-    if (name == NULL || strcasecmp(first, "user") != 0) {
-        (void)!fail(e, STATUS_INVALID, "%s, line %u: 'user NAME RULES' is expected", path,
-                    line.number);
-        return false;
-    }
+    strtok_r(line.text, BLANKS, &rest);
+    const char *name = strtok_r(NULL, BLANKS, &rest);
     const char *const head[] = {"ACL", "SETUSER", name, "reset"};
     const char **words = xmalloc(sizeof(head) + (strlen(rest) / 2 + 2) * sizeof(*words));
     int count = ARRAY_COUNT(head);
@@ -58,42 +54,60 @@ static bool send_user(redisContext *c, struct line line, const char *path, struc
     return right;
 }
 
-bool import_users(const char *path, const struct address *to, uint64_t *count, struct error *e)
+/* What is wrong with it; NULL: nothing. */
+static const char *take_line(struct buf *lines, struct bytes line)
+{
+    if (lines->size == 0 && line.size >= 3 && memcmp(line.data, "\xef\xbb\xbf", 3) == 0)
+        line = bytes_from(line, 3); /* a byte order mark */
+    if (line.size > 0 && memchr(line.data, 0, line.size) != NULL)
+        return "a zero byte: save the file as UTF-8 text, not as UTF-16";
+    char *text = strndup(line.size > 0 ? line.data : "", line.size);
+    const char *first = text + strspn(text, BLANKS);
+    const bool is_comment = *first == '#' || *first == '\0';
+    const bool is_user = strcspn(first, BLANKS) == 4 && strncasecmp(first, "user", 4) == 0 &&
+                         *behind_word(first) != '\0';
+    buf_append(lines, is_comment ? "" : text, is_comment ? 1 : line.size + 1);
+    free(text);
+    return is_comment || is_user ? NULL : "'user NAME RULES' is expected";
+}
+
+bool users_read(struct users *users, struct error *e)
 {
     struct input in;
-    struct bytes bytes;
-    struct line own = {0}; /* goes last: it may lock this connection out */
-    bool right = input_open(&in, path);
-    redisContext *c = right ? address_connect(to, e) : NULL;
-    for (unsigned number = 1; c != NULL && right && !input_at_end(&in); number++) {
-        right = input_line(&in, &bytes);
+    struct bytes line;
+    bool right = input_open(&in, users->path);
+    for (unsigned number = 1; right && !input_at_end(&in) && input_line(&in, &line); number++) {
+        const char *wrong = take_line(&users->lines, line);
+        right = wrong == NULL;
         if (!right)
-            break;
-        const char *text = bytes.data;
-        if (number == 1 && bytes.size >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0)
-            bytes = bytes_from(bytes, 3); /* a byte order mark */
-        const struct line line = {strndup(bytes.data, bytes.size), number};
-        const char first = line.text[strspn(line.text, BLANKS)];
-        if (first != '#' && is_of_user(line.text, *to->user == '\0' ? "default" : to->user)) {
-            free(own.text);
-            own = line;
-            continue;
-        }
-        if (first != '\0' && first != '#') {
-            right = send_user(c, line, path, e);
-            *count += right;
-        }
-        free(line.text);
+            (void)!fail(e, STATUS_INVALID, "%s, line %u: %s", users->path, number, wrong);
     }
-    if (right && own.text != NULL && in.error.status == STATUS_OK) {
-        right = send_user(c, own, path, e);
-        *count += right;
-    }
-    free(own.text);
     if (in.error.status != STATUS_OK)
         *e = in.error;
-    redisFree(c);
-    right = right && c != NULL && in.error.status == STATUS_OK;
     input_close(&in);
+    return right && in.error.status == STATUS_OK;
+}
+
+bool users_send(struct users *users, const struct address *to, uint64_t *count, struct error *e)
+{
+    struct line own = {0}; /* goes last: it may lock this connection out */
+    redisContext *c = address_connect(to, e);
+    bool right = c != NULL;
+    size_t at = 0;
+    for (unsigned number = 1; right && at < users->lines.size; number++) {
+        const struct line line = {(char *)buf_data(&users->lines) + at, number};
+        at += strlen(line.text) + 1;
+        if (is_of_user(line.text, *to->user == '\0' ? "default" : to->user)) {
+            own = line;
+        } else if (*line.text != '\0') {
+            right = send_user(c, line, users->path, e);
+            *count += right;
+        }
+    }
+    if (right && own.text != NULL) {
+        right = send_user(c, own, users->path, e);
+        *count += right;
+    }
+    redisFree(c);
     return right;
 }

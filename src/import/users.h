@@ -3,8 +3,18 @@
 #ifndef IMPORT_USERS_H
 #define IMPORT_USERS_H
 
+#include "base/buf.h"
 #include "import/address.h"
 
-bool import_users(const char *path, const struct address *to, uint64_t *count, struct error *e);
+struct users {
+    const char *path;
+    struct buf lines; /* each ends with a zero byte; comments are empty */
+};
+
+/* Before the data is sent, which may take hours and not be repeatable. Rules are the target's to
+ * judge. The caller clears lines in any case. */
+bool users_read(struct users *users, struct error *e);
+/* Once only. */
+bool users_send(struct users *users, const struct address *to, uint64_t *count, struct error *e);
 
 #endif

@@ -94,6 +94,7 @@ def functions_that_a_source_does_not_show_are_told_as_missing() -> None:
 
 
 def a_pipe_is_read_whole_or_named() -> None:
+    """The last one ends with the mark that `redis-cli --rdb -` leaves."""
     with Cluster(1) as cluster, Source(sources()[0]) as source:
         cluster.form()
         source.client.call("SET", "large", os.urandom(1 << 20))
@@ -103,7 +104,7 @@ def a_pipe_is_read_whole_or_named() -> None:
                 ("-", b"", "/var/tmp", 1, "the standard input is empty"),
                 ("-", whole[:-100], "/var/tmp", 1, "ends in the middle"),
                 ("-", whole, source.file("none"), 1, "cannot be kept in"),
-                ("/dev/stdin", whole, "/var/tmp", 0, "1 keys restored")):
+                ("/dev/stdin", whole + b"0f" * 20, "/var/tmp", 0, "1 keys restored")):
             assert cluster.nodes[0].call("EXISTS", "large") == 0
             done = subprocess.run([IMPORT, name, "--to", url_of(cluster)], input=sent, capture_output=True, check=False,
                                   env={**os.environ, "TMPDIR": place})
@@ -129,7 +130,22 @@ def a_manifest_is_never_guessed() -> None:
         assert "0 keys and commands" in run_import(home / "new.aof", *to)
 
 
-TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed,
+def a_wrong_file_of_users_is_named_before_a_key_is_sent() -> None:
+    with Cluster(1) as cluster:
+        cluster.form()
+        cluster.nodes[0].call("FLUSHALL")
+        log, users = Path(cluster.directory, "log.aof"), Path(cluster.directory, "users.acl")
+        log.write_bytes(b"*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n")
+        arguments = (log, "--to", url_of(cluster), "--users", users)
+        assert "No such file" in run_import(*arguments, status=1)
+        for text, says in (("user ann on\n".encode("utf-16"), "UTF-16"), ("user ann on\n".encode("utf-16-be"), "UTF-16"),
+                           (b"# ours\n\nuser ann on\nuser\n", "line 4: 'user NAME RULES' is expected")):
+            users.write_bytes(text)
+            assert says in run_import(*arguments, status=1)
+        assert cluster.nodes[0].call("DBSIZE") == 0 and cluster.nodes[0].call("ACL", "USERS") == [b"default"]
+
+
+TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
          a_copy_outlasts_a_lost_majority, a_value_that_cannot_be_compared_is_not_called_absent,
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
          a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing]
