@@ -350,9 +350,9 @@ static enum status move_in(struct restore *r, struct error *e)
 
 static enum status build(struct restore *r, struct error *e)
 {
-    enum status status = take_files(r, e);
+    enum status status = open_sources(r, e);
     if (status == STATUS_OK)
-        status = open_sources(r, e);
+        status = take_files(r, e);
     if (status == STATUS_OK)
         status = open_log(r, e);
     if (status == STATUS_OK)
@@ -401,6 +401,11 @@ int check_restore(const struct restore_options *options)
             printf(": nothing was written between, or the leader's clock was wrong there. If it "
                    "was, more may belong to your time: give --to-index");
         }
+        const bool is_at_end = r.next_clock_ms == 0 && r.index != options->to_index;
+        if (is_at_end && options->to_time_ms > r.clock_ms)
+            printf(".\nThe log ends before your time: nothing was written later, or %s",
+                   options->archive == NULL ? "it is in an archive (--archive)"
+                                            : "it was not archived");
         printf(".\nIt is node %" PRIu64 " of a new cluster, alone. Start it with --dir %s; then "
                "add others with RAFT ADD.\nA new secret lies in %s/secret; cluster-secret of the "
                "settings goes before it.\n", r.manifest.node, options->dir, options->dir);

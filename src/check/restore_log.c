@@ -24,6 +24,7 @@ enum status restore_log_archive(struct restore_log *l, const char *dir, struct e
 {
     struct buf names = {0};
     char path[DISK_PATH_MAX];
+    const size_t first = l->source_count;
     enum status status = restore_log_open(l, dir, e);
     if (status == STATUS_OK)
         status = disk_list(l->disk, dir, &names, e);
@@ -36,7 +37,13 @@ enum status restore_log_archive(struct restore_log *l, const char *dir, struct e
             status = restore_log_open(l, path, e);
     }
     buf_clear(&names);
-    return status;
+    for (size_t i = first; status == STATUS_OK && i < l->source_count; i++)
+        if (l->sources[i].names.count > 0)
+            return STATUS_OK;
+    if (status != STATUS_OK)
+        return status;
+    return fail(e, STATUS_NOT_FOUND, "%.200s has no archive of the backup's cluster; without "
+                "--archive the backup alone is restored", dir);
 }
 
 void restore_log_close(struct restore_log *l)

@@ -23,7 +23,7 @@ struct restore_log {
 };
 
 enum status restore_log_open(struct restore_log *l, const char *dir, struct error *e) MUST_CHECK;
-/* An archive-dir, or that of one node in it. */
+/* An archive-dir, or that of one node in it. NOT_FOUND: it has no segment of the cluster. */
 enum status restore_log_archive(struct restore_log *l, const char *dir, struct error *e) MUST_CHECK;
 void restore_log_close(struct restore_log *l);
 

@@ -363,6 +363,8 @@ static void stop_turn(struct consensus *c)
             return;
         }
     }
+    if (c->raft != NULL && !archive_finish(c))
+        return;
     c->stopping = !mailbox_send(c->o.outbox, &(struct shard_mail){.kind = MAIL_STOPPED});
 }
 

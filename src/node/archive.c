@@ -10,6 +10,7 @@
 
 #define RETRY_US 1000000ull
 #define HANGS_US (10 * 1000000ull) /* a job that takes so long counts as failing */
+#define FINISH_US (5 * 1000000ull) /* half of what the server gives its end */
 #define WARN_AGAIN_US (60 * 1000000ull)
 
 /* --- in the worker ---------------------------------------------------------------------------- */
@@ -187,6 +188,26 @@ void archive_tick(struct consensus *c)
         archive_more(c, &at);
     else
         look(c, &at);
+}
+
+bool archive_finish(struct consensus *c)
+{
+    struct archive *a = &c->archive;
+    if (!is_on(c))
+        return true;
+    if (a->stop_us == 0) {
+        a->stop_us = c->now_us;
+        a->stop_index = c->commit_index;
+    }
+    if (a->archived >= a->stop_index)
+        return true;
+    if (a->failing_us == 0 && c->now_us - a->stop_us < FINISH_US) {
+        a->due_us = c->now_us;
+        return false;
+    }
+    log_warn("consensus", "the end of the log is not archived",
+             "archived=%" PRIu64 " committed=%" PRIu64, a->archived, a->stop_index);
+    return true;
 }
 
 raft_index archive_limit(struct consensus *c, const struct raft_status *at)

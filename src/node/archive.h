@@ -29,10 +29,15 @@ struct archive {
     uint64_t due_us;       /* not before that */
     uint64_t log_bytes, taken_bytes; /* compaction.log_bytes up to .archived; of the job */
     uint64_t failing_us, warned_us; /* since when; 0 = it is fine */
+    uint64_t stop_us;      /* since when the node's end waits, */
+    raft_index stop_index; /* for this entry */
     enum status status;
     struct error error;
 };
 void archive_tick(struct consensus *c);
+/* At an orderly end, again until true: what was committed at the first call is archived, or cannot
+ * be in time. */
+bool archive_finish(struct consensus *c);
 /* The log may be cut up to here, as far as the archive is concerned. */
 raft_index archive_limit(struct consensus *c, const struct raft_status *at);
 void archive_close(struct consensus *c);

@@ -233,6 +233,30 @@ def archived(node, index, seconds=30):
         time.sleep(0.05)
 
 
+def a_node_that_is_stopped_archives_the_rest():
+    """As who stops everything right after a mistake, and restores the moment before it."""
+    with Cluster(options=["--archive-interval", "3600"]) as cluster:
+        archive, series, empty = (os.path.join(cluster.directory, name) for name in ("archive", "series", "empty"))
+        cluster.options += ["--archive-dir", archive]
+        cluster.form()
+        leader = cluster.leader()
+        backup(leader, series)
+        leader.call("SET", "late", 1)
+        time.sleep(0.2)
+        point = ("--to-time", str(int(time.time() * 1000)))
+        time.sleep(0.2)
+        leader.call("FLUSHALL")
+        assert "ends before your time" in check("restore", series, empty + "-1", "--archive", archive, *point)
+        for node in cluster.nodes:
+            node.process.terminate()
+        assert [node.process.wait(20) for node in cluster.nodes] == [0, 0, 0]
+        restored = Restored(series, "--archive", archive, *point)
+        with restored as node:
+            assert node.call("GET", "late") == b"1" and "ends before" not in restored.said, restored.said
+        os.mkdir(empty)  # a disk that is not mounted
+        assert "has no archive" in check("restore", series, empty + "-2", "--archive", empty, want=1)
+
+
 def any_point_is_restored():
     with Cluster(options=["--flush-interval", "1", "--log-keep", "1mb", "--archive-interval", "1"]) as cluster:
         archive = os.path.join(cluster.directory, "archive")
@@ -444,5 +468,5 @@ def a_disk_for_backups_that_hangs_holds_up_nothing_else():
 
 
 TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_backups_and_restores,
-         a_snapshot_calls_a_backup_off, any_point_is_restored,
+         a_snapshot_calls_a_backup_off, any_point_is_restored, a_node_that_is_stopped_archives_the_rest,
          an_archive_that_cannot_be_written_is_told, a_disk_for_backups_that_hangs_holds_up_nothing_else]
