@@ -358,7 +358,8 @@ static void take_mail(struct node *node, const struct shard_mail *m)
         node->role = m->role;
         node->leader = m->leader;
         return;
-    case MAIL_SILENT: case MAIL_RELAYED: case MAIL_TO_PREPARE: case MAIL_PEER: return;
+    case MAIL_SILENT: case MAIL_PEER: return;
+    case MAIL_RELAYED: case MAIL_TO_PREPARE: block_unref(m->block); return;
     case MAIL_ADMIN_DONE: node->answered = m->admin; return;
     case MAIL_STOPPED: node->stopped = true; return;
     }
