@@ -37,11 +37,11 @@ enum status restore_log_archive(struct restore_log *l, const char *dir, struct e
             status = restore_log_open(l, path, e);
     }
     buf_clear(&names);
-    for (size_t i = first; status == STATUS_OK && i < l->source_count; i++)
-        if (l->sources[i].names.count > 0)
-            return STATUS_OK;
     if (status != STATUS_OK)
         return status;
+    for (size_t i = first; i < l->source_count; i++)
+        if (l->sources[i].names.count > 0)
+            return STATUS_OK;
     return fail(e, STATUS_NOT_FOUND, "%.200s has no archive of the backup's cluster; without "
                 "--archive the backup alone is restored", dir);
 }

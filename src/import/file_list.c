@@ -115,10 +115,7 @@ static int append(int fd, struct bytes bytes)
 /* Closes in. The sync tells of pages that the disk lost: an AOF has no checksum. */
 static bool copy_pipe(struct input *in, struct file_list *list, struct error *e)
 {
-    char path[PATH_MAX];
-    snprintf(path, sizeof(path), "%s/import-XXXXXX", spool_default_dir());
-    list->copy = mkstemp(path);
-    int why = list->copy < 0 || unlink(path) != 0 ? errno : 0;
+    int why = spool_unnamed_file(spool_default_dir(), &list->copy) ? 0 : errno;
     struct bytes part;
     while (why == 0 && !input_at_end(in) && input_read(in, in->ahead.size, &part))
         why = append(list->copy, part);
@@ -149,8 +146,8 @@ static const struct wrapping {
 
 static bool has_at(struct bytes head, size_t offset, const char *magic)
 {
-    return head.size >= offset + strlen(magic) &&
-           memcmp(bytes_data(head) + offset, magic, strlen(magic)) == 0;
+    return head.size >= offset &&
+           bytes_has_prefix(bytes_from(head, offset), bytes_from_string(magic));
 }
 
 /* An AOF is empty until the first write. Any other empty file is a copy that failed. */

@@ -61,12 +61,12 @@ static bool cannot_keep(struct spool *s, const char *why)
     return false;
 }
 
-static bool open_file(struct spool *s)
+bool spool_unnamed_file(const char *dir, int *fd)
 {
     char path[PATH_MAX];
-    snprintf(path, sizeof(path), "%s/spool-XXXXXX", s->o->dir);
-    s->file = mkstemp(path);
-    return s->file >= 0 && unlink(path) == 0;
+    snprintf(path, sizeof(path), "%s/spool-XXXXXX", dir);
+    *fd = mkstemp(path);
+    return *fd >= 0 && unlink(path) == 0;
 }
 
 static void give_up(struct spool *s, const char *why)
@@ -99,7 +99,7 @@ static bool keep(struct spool *s)
 {
     struct chunk *c = &s->newest;
     struct statvfs disk;
-    if ((s->file < 0 && !open_file(s)) || fstatvfs(s->file, &disk) != 0)
+    if ((s->file < 0 && !spool_unnamed_file(s->o->dir, &s->file)) || fstatvfs(s->file, &disk) != 0)
         return cannot_keep(s, strerror(errno));
     const uint64_t size = (uint64_t)(s->end - s->freed) + CHUNK_SIZE;
     if ((uint64_t)disk.f_bavail * disk.f_frsize < s->o->reserve + 2 * size)

@@ -17,6 +17,9 @@
 const char *spool_default_dir(void);
 #define SPOOL_RESERVE (UINT64_C(1) << 30) /* a node may have its data on that disk */
 
+/* false: errno says why. *fd is the caller's to close unless it is -1. */
+bool spool_unnamed_file(const char *dir, int *fd);
+
 /* The file has no name, and takes at most a third of the free space above reserve. Without room,
  * the source has to wait. */
 struct spool_options {
