@@ -342,9 +342,12 @@ def two_members_in_each_other_s_places_are_a_majority():
 
 
 def adding_what_cannot_be_added_ends_with_an_error_and_harms_nothing():
-    with Cluster(namespaces=False) as cluster:
+    """In a namespace the resolver's questions and the packets for nobody reach no other machine."""
+    with Cluster() as cluster:
         cluster.form()
-        unreachable = ("127.0.0.1:%d" % (free_ports(1)[0] + 10000), "no-such-host.invalid:17001", "10.255.255.1:17001")
+        unreachable = ["127.0.0.1:%d" % (free_ports(1)[0] + 10000)]
+        if cluster.namespaces:
+            unreachable += ["no-such-host.invalid:17001", cluster.network + ".200:17001"]
         for node, host in zip(cluster.nodes, unreachable):
             begin = time.monotonic()
             error = refusal(node, "RAFT", "ADD", host)
