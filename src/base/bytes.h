@@ -61,6 +61,12 @@ static inline int bytes_compare(struct bytes a, struct bytes b)
     return (a.size > b.size) - (a.size < b.size);
 }
 
+static inline bool string_has_suffix(const char *text, const char *suffix)
+{
+    const size_t size = strlen(text), suffix_size = strlen(suffix);
+    return size >= suffix_size && strcmp(text + size - suffix_size, suffix) == 0;
+}
+
 static inline bool bytes_has_prefix(struct bytes b, struct bytes prefix)
 {
     return b.size >= prefix.size && bytes_equal(bytes_of(b.data, prefix.size), prefix);

@@ -115,12 +115,6 @@ static void rocks_free(struct kv_rocks *k)
     free(k);
 }
 
-static bool ends_with(const char *name, const char *end)
-{
-    const size_t size = strlen(name), end_size = strlen(end);
-    return size >= end_size && strcmp(name + size - end_size, end) == 0;
-}
-
 /* RocksDB makes a new, empty database where the file CURRENT is not, even over the files of an old
  * one. Here that is damage. */
 static enum status look_for_database(struct disk *d, const struct kv_options *options,
@@ -140,7 +134,7 @@ static enum status look_for_database(struct disk *d, const struct kv_options *op
     const char *name = (const char *)buf_data(&names);
     const char *end = name + names.size;
     for (; status == STATUS_OK && name < end; name += strlen(name) + 1)
-        if (ends_with(name, ".sst") || ends_with(name, ".log"))
+        if (string_has_suffix(name, ".sst") || string_has_suffix(name, ".log"))
             status = fail(e, STATUS_CORRUPT, "%.200s: has %.40s but no file CURRENT",
                           options->path, name);
     buf_clear(&names);
@@ -183,7 +177,7 @@ static enum status look_for_room(struct disk *d, struct kv_rocks *k, uint64_t ho
     for (; status == STATUS_OK && name < end; name += strlen(name) + 1) {
         char path[DISK_PATH_MAX];
         uint64_t size = 0;
-        if (!ends_with(name, ".log"))
+        if (!string_has_suffix(name, ".log"))
             continue;
         status = disk_join(path, k->path, name, e);
         if (status == STATUS_OK)
