@@ -17,11 +17,6 @@
 
 #define REFUSE(e, ...) (fail(e, STATUS_INVALID, __VA_ARGS__) == STATUS_OK)
 
-static bool ends_with(const char *name, const char *end)
-{
-    return strlen(name) > strlen(end) && strcmp(name + strlen(name) - strlen(end), end) == 0;
-}
-
 static void add_file(struct file_list *list, struct bytes dir, const char *name)
 {
     const size_t size = dir.size + strlen(name) + 1;
@@ -62,7 +57,7 @@ static bool read_manifest(const char *path, struct file_list *list, struct error
 /* Redis writes the next manifest as temp-NAME, and renames it. */
 static int is_manifest(const struct dirent *entry)
 {
-    return ends_with(entry->d_name, ".manifest") && entry->d_name[0] != '.' &&
+    return string_has_suffix(entry->d_name, ".manifest") && entry->d_name[0] != '.' &&
            strncmp(entry->d_name, "temp-", 5) != 0;
 }
 
@@ -150,11 +145,13 @@ static bool has_at(struct bytes head, size_t offset, const char *magic)
            bytes_has_prefix(bytes_from(head, offset), bytes_from_string(magic));
 }
 
-/* An AOF is empty until the first write. Any other empty file is a copy that failed. */
+/* An AOF is empty until the first write. Any other empty file is a copy that failed, but for
+ * /dev/null, which is named to send users alone. */
 static bool judge_head(struct bytes head, const char *name, struct error *e)
 {
     if (head.size == 0)
-        return ends_with(name, ".aof") || REFUSE(e, "%s is empty", name);
+        return string_has_suffix(name, ".aof") || strcmp(name, "/dev/null") == 0 ||
+               REFUSE(e, "%s is empty", name);
     if (has_at(head, 0, "REDIS") || has_at(head, 0, "VALKEY") || has_at(head, 0, "*") ||
         has_at(head, 0, "#"))
         return true;
@@ -192,7 +189,7 @@ static bool find_files(const char *path, struct file_list *list, struct error *e
                       errno == ENOENT ? "there is no such file" : strerror(errno));
     if (S_ISDIR(about.st_mode))
         return find_manifest(path, list, e);
-    if (ends_with(path, ".manifest"))
+    if (string_has_suffix(path, ".manifest"))
         return read_manifest(path, list, e);
     add_file(list, BYTES(""), path);
     if (S_ISREG(about.st_mode))

@@ -143,6 +143,8 @@ def a_wrong_file_of_users_is_named_before_a_key_is_sent() -> None:
             users.write_bytes(text)
             assert says in run_import(*arguments, status=1)
         assert cluster.nodes[0].call("DBSIZE") == 0 and cluster.nodes[0].call("ACL", "USERS") == [b"default"]
+        users.write_text("user ann on\n")
+        assert "users: 1" in run_import("/dev/null", *arguments[1:])
 
 
 TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
