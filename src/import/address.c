@@ -130,3 +130,10 @@ struct redisContext *address_connect(const struct address *a, struct error *e)
     redisFree(c);
     return NULL;
 }
+
+const char *address_why_not(const struct redisContext *c, const struct redisReply *reply)
+{
+    return reply == NULL                      ? c->errstr
+           : reply->type == REDIS_REPLY_ERROR ? reply->str
+                                              : "an unexpected reply";
+}

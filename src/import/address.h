@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 struct redisContext;
+struct redisReply;
 struct tunnel_options;
 
 struct address {
@@ -26,5 +27,7 @@ enum status address_parse(const char *text, const char *secret, struct address *
                           struct error *e) MUST_CHECK;
 /* Connected and logged in; NULL: e says why. */
 struct redisContext *address_connect(const struct address *a, struct error *e);
+/* Why reply, which may be NULL, is not what was asked for. */
+const char *address_why_not(const struct redisContext *c, const struct redisReply *reply);
 
 #endif

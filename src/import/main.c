@@ -22,6 +22,7 @@ static const char help[] =
     "  --replace       keys that are there get the value of the source; without it they stay\n"
     "  --follow        of a server: goes on with what is written there until Ctrl-C\n"
     "  --scan          of a server: by SCAN and DUMP, where PSYNC is not allowed\n"
+    "  --cluster       of a node of a Redis Cluster: copies all its primaries\n"
     "  --users FILE    also the users of this ACL file\n"
     "  --verify WHICH  compares values with the source: none, sample (default; one of 64) or all\n"
     "  --cacert FILE, --cert FILE, --key FILE, --insecure\n"
@@ -36,6 +37,7 @@ static const char help[] =
 
 struct arguments {
     const char *source, *users;
+    bool has_target; /* --to was given */
     struct target_options target;
     struct server_options server;
     struct tunnel_options tls;
@@ -115,6 +117,8 @@ static int parse(int argc, char **argv, struct arguments *a)
             a->server.follow = true;
         else if (strcmp(argv[i], "--scan") == 0)
             a->server.scan = true;
+        else if (strcmp(argv[i], "--cluster") == 0)
+            a->server.cluster = true;
         else if (strcmp(argv[i], "--to") == 0 && has_value)
             to = argv[++i];
         else if (strcmp(argv[i], "--users") == 0 && has_value)
@@ -131,17 +135,38 @@ static int parse(int argc, char **argv, struct arguments *a)
     }
     if (a->source == NULL)
         return usage_error("a source is expected", "");
+    if (a->server.cluster && a->server.follow)
+        return usage_error("a Redis Cluster is copied, not followed: ", "--cluster or --follow");
+    a->has_target = to != to_default;
     if (!take_address(to, "AVOW_AUTH", &a->target.address, &e))
         return failed(&e);
     a->target.address.tls = &a->tls;
     if (!is_address(a->source))
-        return a->server.follow || a->server.scan
-                   ? usage_error("--follow and --scan are for a server: ", a->source)
+        return a->server.follow || a->server.scan || a->server.cluster
+                   ? usage_error("--cluster, --follow and --scan are for a server: ", a->source)
                    : 0;
     if (!take_address((char *)a->source, "REDISCLI_AUTH", &a->server.address, &e))
         return failed(&e);
     a->server.address.tls = &a->tls;
     return 0;
+}
+
+/* Where the old server runs, the default address is its own. */
+static bool is_meant(const struct arguments *a, const struct target *target, struct error *e)
+{
+    const struct server_info info = a->has_target ? (struct server_info){0} : target_info(target);
+    return !info.is_known || info.is_avow ||
+           fail(e, STATUS_INVALID, "%s:%d is no node of AvowDB: --to names the one to be filled",
+                a->target.address.host, a->target.address.port) == STATUS_OK;
+}
+
+static bool copy(const struct arguments *a, struct target *target, struct progress *progress,
+                 struct error *e)
+{
+    if (!is_address(a->source))
+        return source_files(a->source, target, progress, e);
+    return a->server.cluster ? source_cluster(&a->server, target, progress, e)
+                             : source_server(&a->server, target, progress, e);
 }
 
 static int run(const struct arguments *a, struct users *acl)
@@ -152,11 +177,12 @@ static int run(const struct arguments *a, struct users *acl)
     if (acl->path != NULL && !users_read(acl, &e))
         return failed(&e);
     struct target *target = target_new(&a->target, &e);
-    if (target == NULL)
+    if (target == NULL || !is_meant(a, target, &e)) {
+        target_free(target);
         return failed(&e);
+    }
     progress_begin(&progress);
-    bool right = is_address(a->source) ? source_server(&a->server, target, &progress, &e)
-                                       : source_files(a->source, target, &progress, &e);
+    bool right = copy(a, target, &progress, &e);
     if (!target_finish(target) && right) {
         right = false;
         e = *target_error(target);

@@ -7,7 +7,8 @@ libimport_a_SOURCES = %D%/address.c %D%/address.h %D%/commands.c %D%/commands.h 
 
 bin_PROGRAMS += avow-import
 avow_import_SOURCES = %D%/main.c %D%/digest.c %D%/digest.h %D%/file_list.c %D%/file_list.h %D%/progress.c %D%/progress.h \
-	%D%/sender.c %D%/source.h %D%/source_files.c %D%/source_server.c %D%/target.c %D%/target.h \
+	%D%/sender.c %D%/server_info.c %D%/server_info.h %D%/source.h %D%/source_cluster.c \
+	%D%/source_files.c %D%/source_server.c %D%/target.c %D%/target.h \
 	%D%/users.c %D%/users.h
 avow_import_CFLAGS = $(AM_CFLAGS) $(HIREDIS_CFLAGS)
 avow_import_LDADD = libimport.a libcommand.a libkeyspace.a libresp.a libkv.a libbase.a \

@@ -16,9 +16,13 @@ struct server_options {
     struct address address;
     bool follow; /* goes on with what is written there, until SIGINT or SIGTERM */
     bool scan;   /* by SCAN and DUMP, where PSYNC is not allowed */
+    bool cluster; /* all primaries of the Redis Cluster that it is a node of */
 };
 bool source_server(const struct server_options *options, struct target *target,
                    struct progress *progress, struct error *e);
+/* Fails if a slot moves, or a primary is replaced, before all are copied. */
+bool source_cluster(const struct server_options *options, struct target *target,
+                    struct progress *progress, struct error *e);
 
 /* What all sources use: the visitor that fills the target, and says how far it is. */
 struct sender {

@@ -46,11 +46,35 @@ static bool stop(struct replica *r, const char *format, const char *detail)
     return false;
 }
 
-static const char *why_not(const redisContext *c, const redisReply *reply)
+/* --- whether it is a source ------------------------------------------------------------------- */
+
+/* What is sent would come back: with --follow for ever. id: of replication; may be empty. */
+static bool is_apart_from_target(struct replica *r, const char *id)
 {
-    return reply == NULL                      ? c->errstr
-           : reply->type == REDIS_REPLY_ERROR ? reply->str
-                                              : "an unexpected reply";
+    return *id == '\0' || strcmp(id, target_info(r->target).replication_id) != 0 ||
+           stop(r, "%s", "the source is the target, or its primary or a replica: --to names a node "
+                "of the cluster that is to be filled");
+}
+
+/* Those that are refused would give nothing, or a part, as if that were all. A replica that has
+ * lost its primary may hold all that is left. */
+static bool is_fit(struct replica *r, const struct server_info *info)
+{
+    if (info->is_sentinel)
+        return stop(r, "%s", "the source is a Sentinel, which has no data: SENTINEL "
+                    "get-master-addr-by-name NAME tells where that is");
+    if (info->is_loading && !info->is_avow)
+        return stop(r, "%s", "the source is still loading its data");
+    if (info->lacks_primary && !info->has_keys)
+        return stop(r, "%s", "the source is a replica without keys whose link to its primary is "
+                    "down");
+    if (info->lacks_primary)
+        fprintf(stderr, "the source is a replica whose link to its primary is down: its data may "
+                        "be old\n");
+    if (info->is_in_cluster && !info->is_avow && !r->o->cluster)
+        fprintf(stderr, "the source is one node of a Redis Cluster, and has the keys of its own "
+                        "slots only: --cluster copies all\n");
+    return (info->lacks_primary && !r->o->follow) || is_apart_from_target(r, info->replication_id);
 }
 
 /* --- a full copy ------------------------------------------------------------------------------ */
@@ -60,7 +84,7 @@ static bool copy_all(struct replica *r)
     struct sender sender = {r->target, r->progress, &r->in};
     struct rdb_visitor visitor = sender_visitor(&sender);
     visitor.stream_db = &r->stream_db;
-    r->progress->total = r->answer.size;
+    r->progress->total = r->o->cluster ? 0 : r->answer.size;
     if (r->o->follow)
         target_begin_replay(r->target);
     if (!psync_read_rdb(&r->in, &r->answer, &visitor))
@@ -96,7 +120,7 @@ static bool source_offset(struct replica *r, uint64_t *offset)
                            : NULL;
     const bool right = line != NULL && sscanf(line, "master_repl_offset:%" SCNu64, offset) == 1;
     if (!right)
-        stop(r, "the source does not tell its offset: %s", why_not(c, reply));
+        stop(r, "the source does not tell its offset: %s", address_why_not(c, reply));
     freeReplyObject(reply);
     redisFree(c);
     return right;
@@ -212,7 +236,7 @@ static bool scan_all(struct replica *r)
     redisReply *reply = redisCommand(r->c, "INFO keyspace");
     bool right = reply != NULL && reply->type == REDIS_REPLY_STRING;
     if (!right)
-        stop(r, "the source does not tell its databases: %s", why_not(r->c, reply));
+        stop(r, "the source does not tell its databases: %s", address_why_not(r->c, reply));
     right = right && target_keep_order(r->target); /* SCAN may tell a key twice */
     const char *line = right ? reply->str : "";
     while (right && (line = strstr(line, "\ndb")) != NULL) {
@@ -221,7 +245,8 @@ static bool scan_all(struct replica *r)
         redisReply *selected = redisCommand(r->c, "SELECT %u", db);
         right = selected != NULL && selected->type == REDIS_REPLY_STATUS;
         if (!right)
-            stop(r, "the source does not let us into a database: %s", why_not(r->c, selected));
+            stop(r, "the source does not let us into a database: %s",
+                 address_why_not(r->c, selected));
         freeReplyObject(selected);
         do
             right = right && scan_part(r, db, cursor);
@@ -238,8 +263,12 @@ static bool run(struct replica *r)
     const struct psync_question question = {
         .id = "", .spool_dir = r->o->follow ? spool_default_dir() : NULL,
         .spool_reserve = SPOOL_RESERVE};
+    const struct server_info info = server_info_ask(r->c);
+    if (!is_fit(r, &info))
+        return false;
     if (!r->o->scan && psync_ask(r->c, &question, &r->in, &r->answer, r->e))
-        return copy_all(r) && (!r->o->follow || follow(r));
+        return (*info.replication_id != '\0' || is_apart_from_target(r, r->answer.id)) &&
+               copy_all(r) && (!r->o->follow || follow(r));
     const bool refused = r->answer.is_refused;
     if (!r->o->scan && !refused)
         return false;

@@ -629,6 +629,14 @@ bool target_keep_order(struct target *t)
     return target_finish(t);
 }
 
+struct server_info target_info(const struct target *t)
+{
+    redisContext *c = address_connect(&t->o.address, NULL);
+    const struct server_info info = c == NULL ? (struct server_info){0} : server_info_ask(c);
+    redisFree(c);
+    return info;
+}
+
 bool target_is_empty(struct target *t, bool *is_empty)
 {
     redisReply *reply = redisCommand(t->lane->c, "INFO keyspace");

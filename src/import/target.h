@@ -9,6 +9,7 @@
 
 #include "import/address.h"
 #include "import/rdb_file.h"
+#include "import/server_info.h"
 
 #define IMPORT_TYPES 7 /* string, list, set, zset, hash, stream, array */
 
@@ -35,6 +36,8 @@ struct target;
 struct target *target_new(const struct target_options *options, struct error *e);
 void target_free(struct target *t);
 
+/* As it is now; over a connection of its own. */
+struct server_info target_info(const struct target *t);
 /* Whether any database holds a key. */
 bool target_is_empty(struct target *t, bool *is_empty);
 

@@ -1,0 +1,148 @@
+"""import_source_tests.py -- avow-import from servers that have a part or nothing of the data, and into its own source."""
+from __future__ import annotations
+
+import contextlib
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+from avow import Client, Cluster, Skipped, free_ports
+from follow_tests import wait_until
+from import_tests import IMPORT, Source, run_import, sources, url_of
+
+AT_ONCE = ("--repl-diskless-sync-delay", "0", "--enable-debug-command", "yes")
+
+
+def replica_of(port: int) -> Source:
+    return Source(sources()[0], *AT_ONCE, "--replicaof", "127.0.0.1", str(port))
+
+
+def says(server: Source, text: bytes) -> bool:
+    return text in server.client.call("INFO")
+
+
+def an_import_never_writes_to_its_source() -> None:
+    with Source(sources()[0], *AT_ONCE) as primary, replica_of(primary.address[1]) as replica:
+        primary.client.call("ACL", "SETUSER", "copier", "on", ">secret", "+psync", "+replconf", "+ping")
+        wait_until(lambda: says(replica, b"master_link_status:up"), "the replica does not follow")
+        without_info = "redis://copier:secret@%s:%d" % primary.address
+        for source in ([primary.url(), "--follow"], [primary.url(), "--scan"], [replica.url()], [without_info, "--follow"]):
+            assert "the source is the target" in run_import(*source, "--replace", "--to", primary.url(), status=1)
+    with Cluster(2) as cluster:
+        cluster.form()
+        other_node = "redis://%s:%d" % cluster.nodes[0].address
+        assert "the source is the target" in run_import(other_node, "--follow", "--to", url_of(cluster), status=1)
+
+
+def the_default_target_is_not_the_old_server() -> None:
+    with Cluster(1) as cluster:
+        if not cluster.namespaces:
+            raise Skipped("port 6379 is the test's only in a namespace")
+        node, log = cluster.nodes[0], Path(cluster.directory, "log.aof")
+        log.write_bytes(b"*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n")
+        inside = ["ip", "netns", "exec", node.namespace]
+
+        def call(*words: str) -> str:
+            done = subprocess.run([*inside, *words], capture_output=True, text=True, timeout=60, check=False)
+            return done.stdout + done.stderr
+
+        with subprocess.Popen([*inside, sources()[0], "--dir", cluster.directory, "--save", ""],
+                              stdout=subprocess.DEVNULL) as old:
+            try:
+                wait_until(lambda: call("redis-cli", "PING") == "PONG\n", "the old server does not start")
+                assert "is no node of AvowDB" in call(IMPORT, str(log))
+                assert call("redis-cli", "DBSIZE") == "0\n"
+            finally:
+                old.kill()
+        node.port = 6379
+        node.start("--bind", "0.0.0.0")
+        cluster.wait_writable()
+        call(IMPORT, str(log), "--replace")
+        assert node.call("GET", "n") == b"1"
+
+
+def a_server_without_the_data_is_not_copied_as_empty() -> None:
+    with Cluster(1) as cluster:
+        cluster.form()
+        to = ("--to", url_of(cluster))
+        with replica_of(free_ports(1)[0]) as replica:
+            assert "a replica without keys" in run_import(replica.url(), *to, status=1)
+        with Source(sources()[0], *AT_ONCE) as primary, replica_of(primary.address[1]) as replica:
+            primary.client.call("SET", "left", 1)
+            wait_until(lambda: says(replica, b"keys=1") and says(replica, b"status:up"), "the replica does not follow")
+            primary.process.kill()
+            wait_until(lambda: says(replica, b"status:down"), "the link stays")
+            assert "its data may be old" in run_import(replica.url(), *to)
+            assert cluster.nodes[0].call("GET", "left") == b"1"
+        slowly = ("--key-load-delay", "100000", "--loading-process-events-interval-bytes", "1024", "--rdbcompression", "no")
+        with Source(sources()[0], *AT_ONCE, *slowly) as source:
+            source.client.call("DEBUG", "POPULATE", 1000, "key", 1024)
+            Client(source.address).send("DEBUG", "RELOAD")
+            wait_until(lambda: says(source, b"\nloading:1"), "it does not load")
+            assert "still loading" in run_import(source.url(), *to, status=1)
+        for program in sources():
+            port, settings = free_ports(1)[0], Path(cluster.directory, "sentinel.conf")
+            settings.write_text("port %d\nbind 127.0.0.1\ndir %s\n" % (port, cluster.directory))
+            with subprocess.Popen([program, settings, "--sentinel"], stdout=subprocess.DEVNULL) as sentinel:
+                try:
+                    url = "redis://127.0.0.1:%d" % port
+                    wait_until(lambda url=url: "is a Sentinel" in run_import(url, *to, status=1), "it is not named")
+                finally:
+                    sentinel.kill()
+
+
+@contextlib.contextmanager
+def redis_cluster(program: str) -> Iterator[tuple[Source, Source]]:
+    """Key b (slot 3300) is on the first primary, a (15495) on the second."""
+    bus = free_ports(2)
+    options = [(*AT_ONCE, "--cluster-enabled", "yes", "--cluster-port", str(port)) for port in bus]
+    with Source(program, *options[0]) as one, Source(program, *options[1]) as two:
+        one.client.call("CLUSTER", "ADDSLOTSRANGE", 0, 4095, 8192, 12287)
+        two.client.call("CLUSTER", "ADDSLOTSRANGE", 4096, 8191, 12288, 16383)
+        for epoch, node in enumerate((one, two), 1):
+            node.client.call("CLUSTER", "SET-CONFIG-EPOCH", epoch)
+        one.client.call("CLUSTER", "MEET", *two.address, bus[1])
+        wait_until(lambda: all(b"cluster_state:ok" in node.client.call("CLUSTER", "INFO") for node in (one, two)),
+                   "the old cluster does not form")
+        one.client.call("SET", "b", 1)
+        two.client.call("SET", "a", 1)
+        yield one, two
+
+
+def a_redis_cluster_is_copied_whole_or_that_is_told() -> None:
+    with Cluster(1) as cluster, redis_cluster(sources()[-1]) as (one, two):
+        cluster.form()
+        node, to = cluster.nodes[0], ("--to", url_of(cluster))
+        assert "--cluster copies all" in run_import(two.url(), *to)
+        assert node.call("MGET", "a", "b") == [b"1", None]
+        for way in ([], ["--scan"]):
+            node.call("FLUSHALL")
+            text = run_import(two.url(), "--cluster", *way, *to)
+            assert text.count(": 8192 slots") == 2 and "2 keys restored" in text, text
+        node.call("FLUSHALL")
+
+        # Key a moves to the first primary when that is copied, and the second is not yet.
+        first, second = (server.client.call("CLUSTER", "MYID") for server in (one, two))
+        two.client.call("CONFIG", "SET", "repl-diskless-sync-delay", 60)
+        with subprocess.Popen([IMPORT, one.url(), "--cluster", *to], stderr=subprocess.PIPE, stdout=subprocess.DEVNULL,
+                              text=True) as run:
+            try:
+                wait_until(lambda: says(two, b"wait_bgsave"), "the second primary is not asked")
+                one.client.call("CLUSTER", "SETSLOT", 15495, "IMPORTING", second)
+                two.client.call("CLUSTER", "SETSLOT", 15495, "MIGRATING", first)
+                assert "slot 15495 of" in run_import(one.url(), "--cluster", *to, status=1)
+                two.client.call("MIGRATE", *one.address, "a", 0, 5000)
+                for server in (one, two):
+                    server.client.call("CLUSTER", "SETSLOT", 15495, "NODE", first)
+                two.client.call("CONFIG", "SET", "repl-diskless-sync-delay", 0)
+                text = run.communicate(timeout=60)[1]
+            finally:
+                run.kill()
+        assert run.returncode == 1 and "keys may be missing" in text, text
+        assert node.call("MGET", "a", "b") == [None, b"1"]
+        run_import(one.url(), "--cluster", *to)
+        assert node.call("MGET", "a", "b") == [b"1", b"1"]
+
+
+TESTS = [an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
+         a_server_without_the_data_is_not_copied_as_empty, a_redis_cluster_is_copied_whole_or_that_is_told]
