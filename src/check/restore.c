@@ -2,7 +2,7 @@
  * point that is wanted.
  *
  *   choose the backup -> DIR.part/state/1 <- files, each compared with its checksum
- *                     -> DIR.part/log     <- segments of the backup, of the archive | CONFIG
+ *                     -> DIR.part/log     <- segments of the backup, of the archive | END, CONFIG
  *                     -> DIR; where that is there already, DIR/restore.part is in DIR.part's place
  *
  * As with recover, the node is a cluster of its own, with a new id, and a secret of its own. The
@@ -16,8 +16,10 @@
 #include "base/prng.h"
 #include "check/check.h"
 #include "check/restore_log.h"
+#include "command/acl_user.h"
 #include "kv/backup_set.h"
 #include "machine/entry.h"
+#include "machine/follow.h"
 #include "raft/types.h"
 
 #define WRITE_BYTES ((size_t)8 << 20)
@@ -296,18 +298,41 @@ static enum status open_sources(struct restore *r, struct error *e)
     return status;
 }
 
-/* The last entry: this node alone, in a term that nobody has seen. */
-static enum status write_config(struct restore *r, struct error *e)
+/* REPLICAOF NO ONE: else a copy of whatever the source holds by now would replace what is restored.
+ * Its origin is no node, and its boot, the index, is above that of each restore before. */
+static void encode_end_of_following(const struct restore *r, struct buf *to)
 {
-    struct buf payload = {0};
-    members_alone(&r->members, r->manifest.node, &payload);
+    uint8_t op[FOLLOW_HEAD_SIZE];
+    struct buf requests = {0};
+    follow_head(FOLLOW_END, 0, 0, op);
+    const struct bytes argument = bytes_of(op, sizeof(op));
+    request_encode(&requests, &(struct request){.kind = REQ_FOLLOW, .user = ACL_NODE_USER,
+                                                .args = &argument, .arg_count = 1});
+    const struct entry_head head = {.format = ENTRY_FORMAT, .count = 1, .boot = r->index + 1,
+                                    .batch = 1, .clock_ms = r->clock_ms};
+    entry_encode(to, &head, buf_bytes(&requests));
+    buf_clear(&requests);
+}
+
+/* The last entries, in a term that nobody has seen: it follows nobody, and is this node alone. */
+static enum status write_new_cluster(struct restore *r, struct error *e)
+{
+    struct buf end = {0}, alone = {0};
+    struct log_entry entries[2];
+    size_t count = 0;
+    if (r->members.level >= FEATURE_LEVEL_FOLLOW) {
+        encode_end_of_following(r, &end);
+        entries[count++] = (struct log_entry){r->term + 1, RAFT_DATA, buf_bytes(&end)};
+    }
+    members_alone(&r->members, r->manifest.node, &alone);
+    entries[count++] = (struct log_entry){r->term + 1, RAFT_CONFIG, buf_bytes(&alone)};
     const struct log_hard_state hard = {.current_term = r->term + 1};
-    const struct log_entry entry = {r->term + 1, RAFT_CONFIG, buf_bytes(&payload)};
-    const struct log_config config = {r->index + 1, buf_bytes(&payload)};
-    const struct log_write write = {.hard_state = &hard, .first = r->index + 1, .entries = &entry,
-                                    .entry_count = 1, .configs = &config, .config_count = 1};
+    const struct log_config config = {r->index + count, buf_bytes(&alone)};
+    const struct log_write write = {.hard_state = &hard, .first = r->index + 1, .entries = entries,
+                                    .entry_count = count, .configs = &config, .config_count = 1};
     const enum status status = log_store_write(r->log, &write, 1, e);
-    buf_clear(&payload);
+    buf_clear(&end);
+    buf_clear(&alone);
     return status;
 }
 
@@ -358,7 +383,7 @@ static enum status build(struct restore *r, struct error *e)
     if (status == STATUS_OK)
         status = take_log(r, e);
     if (status == STATUS_OK)
-        status = write_config(r, e);
+        status = write_new_cluster(r, e);
     log_store_close(r->log);
     r->log = NULL;
     if (status == STATUS_OK)
