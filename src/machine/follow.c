@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "base/encode.h"
+#include "base/log.h"
 #include "base/panic.h"
 #include "machine/machine_internal.h"
 #include "resp/resp_read.h"
@@ -59,13 +60,25 @@ enum due_rule follow_due_rule(const struct machine *m)
     return m->follow.is_on ? DUE_IS_HIDDEN : DUE_GOES;
 }
 
-void follow_load(struct machine *m)
+static void load(struct keyspace *k, struct follow *f)
 {
     struct bytes row;
-    if (!keyspace_system_get(m->keyspace, ROW, &row))
-        m->follow = (struct follow){0};
-    else if (!follow_decode(row, &m->follow))
+    if (!keyspace_system_get(k, ROW, &row))
+        *f = (struct follow){0};
+    else if (!follow_decode(row, f))
         panic("the row of the server that the cluster follows is malformed");
+}
+
+bool follow_has_part_of_copy(struct keyspace *k)
+{
+    struct follow f;
+    load(k, &f);
+    return f.phase == FOLLOW_COPIES;
+}
+
+void follow_load(struct machine *m)
+{
+    load(m->keyspace, &m->follow);
     keyspace_set_due(m->keyspace, follow_due_rule(m));
 }
 
@@ -116,6 +129,15 @@ const char *follow_refusal(const struct machine *m, const struct exec *x)
 
 /* --- REPLICAOF -------------------------------------------------------------------------------- */
 
+static void leave_source(const struct follow *f)
+{
+    if (f->phase == FOLLOW_COPIES)
+        log_warn("follow", "a copy is given up: the cluster holds only a part of the source's data",
+                 "source=%s:%u", f->host, f->port);
+    else if (f->is_on)
+        log_info("follow", "the source is followed no more", "source=%s:%u", f->host, f->port);
+}
+
 /* The same server again keeps its place: a new password, or a second click. */
 static void begin(struct run *run, const struct bytes *args)
 {
@@ -123,6 +145,7 @@ static void begin(struct run *run, const struct bytes *args)
     struct follow *f = &m->follow;
     const uint16_t port = get_le16(args[2].data);
     if (!f->is_on || f->port != port || !bytes_equal(args[1], bytes_from_string(f->host))) {
+        leave_source(f);
         *f = (struct follow){.is_on = true, .port = port};
         take_text(f->host, args[1]);
         waiters_end_all(run, "UNBLOCKED force unblock from blocking operation, instance state "
@@ -138,6 +161,7 @@ static void begin(struct run *run, const struct bytes *args)
 
 static void end(struct machine *m)
 {
+    leave_source(&m->follow);
     if (m->follow.is_on)
         keyspace_system_del(m->keyspace, ROW);
     follow_load(m);

@@ -77,6 +77,11 @@ static inline bool follow_is_copying(const struct follow *f)
     return f->phase == FOLLOW_COPIES || (f->phase == FOLLOW_STREAMS && f->id[0] == '\0');
 }
 
+/* The old data is gone, and the source's is not all there. */
+struct keyspace;
+bool follow_has_part_of_copy(struct keyspace *k);
+#define FOLLOW_PART_TEXT "the cluster is in the middle of a copy (REPLICAOF): try again after it"
+
 /* false: no such row was ever written. */
 bool follow_decode(struct bytes row, struct follow *f);
 

@@ -11,6 +11,7 @@
 #include "keyspace/keyspace.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
+#include "machine/follow.h"
 #include "machine/rdb_export.h"
 
 #define RDB_SAVE_ID_BIT ((uint64_t)1 << 62) /* its checkpoints are not those of others */
@@ -66,7 +67,9 @@ static void export_state(struct rdb_save *r, struct kv *kv)
     const struct rdb_sink sink = {write_piece, r};
     struct cache *cache = cache_new(kv, RDB_SAVE_CACHE_BYTES);
     struct keyspace *k = keyspace_open(cache, r->place.hash_key);
-    if (!rdb_export(k, &sink, &r->keys))
+    if (follow_has_part_of_copy(k))
+        r->status = fail(&r->error, STATUS_INVALID, FOLLOW_PART_TEXT);
+    else if (!rdb_export(k, &sink, &r->keys))
         CHECK(r->status != STATUS_OK);
     keyspace_close(k);
     cache_free(cache);

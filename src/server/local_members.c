@@ -7,6 +7,8 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
+#include "machine/follow.h"
+#include "server/follow.h"
 #include "server/node.h"
 #include "server/pending.h"
 
@@ -134,6 +136,10 @@ void raft_backup(struct server *s, struct conn *c, struct exec *x)
     if (!is_text || bytes_data(dir)[0] != '/') {
         reply_errorf(x, "ERR the directory must be an absolute path on this node, of less than %d "
                      "bytes", ADMIN_PATH_MAX);
+        return;
+    }
+    if (follow_source(s) != NULL && follow_source(s)->phase == FOLLOW_COPIES) {
+        reply_error(x, "LOADING " FOLLOW_PART_TEXT);
         return;
     }
     memcpy(what.path, dir.data, dir.size);

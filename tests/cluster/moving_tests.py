@@ -98,6 +98,15 @@ def a_cut_over_as_the_page_says() -> None:
         assert m.node.call("SET", "a", 1) == b"OK"
 
 
+def the_cut_over_waits_for_the_copy() -> None:
+    """Until something is written to a source that has a replica, both offsets are 0."""
+    with Moving("--repl-diskless-sync-delay", "2") as m:
+        m.old.client.call("SET", "old", 1)
+        m.run("follow", PASSWORD="")
+        m.run("cut")
+        assert m.node.call("GET", "old") == b"1"
+
+
 def from_sentinel_and_from_a_cluster_as_the_page_says() -> None:
     bus = free_ports(2)
     options = [("--cluster-enabled", "yes", "--cluster-port", str(port)) for port in bus]
@@ -145,5 +154,5 @@ def the_way_back_as_the_page_says() -> None:
         wait_until(lambda: contents(m.old.client) == want, "the old server does not follow")
 
 
-TESTS = [the_commands_for_moving_are_all_run, a_copy_as_the_page_says, a_cut_over_as_the_page_says,
+TESTS = [the_commands_for_moving_are_all_run, a_copy_as_the_page_says, a_cut_over_as_the_page_says, the_cut_over_waits_for_the_copy,
          from_sentinel_and_from_a_cluster_as_the_page_says, the_way_back_as_the_page_says]

@@ -1,0 +1,68 @@
+"""follow_backup_tests.py -- saves, backups and restores of a cluster that follows a server."""
+from __future__ import annotations
+
+import subprocess
+from pathlib import Path
+
+from avow import Cluster, Node, ReplyError
+from backup_tests import Restored, backup
+from follow_tests import is_connected, wait_until
+from import_tests import Source, sources
+
+OPTIONS = ("--repl-diskless-sync-delay", "0", "--enable-debug-command", "yes")
+
+
+def error_of(node: Node, *words: object) -> str:
+    try:
+        node.call(*words)
+    except ReplyError as error:
+        return str(error)
+    return ""
+
+
+def half_a_copy_is_not_saved() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *OPTIONS, "--rdbcompression", "no") as source:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("SAVE")
+        file = Path(node.home, "dump.rdb")
+        whole = file.read_bytes()
+        source.client.call("DEBUG", "POPULATE", 2000, "key", 20000)
+        source.client.call("CONFIG", "SET", "rdb-key-save-delay", 50000)
+        node.call("REPLICAOF", *source.address)
+        try:
+            wait_until(lambda: error_of(node, "DBSIZE").startswith("LOADING"), "no copy begins")
+            assert "in the middle of a copy" in error_of(node, "SAVE")
+            assert "in the middle of a copy" in error_of(node, "RAFT", "BACKUP", cluster.directory + "/series")
+            done = subprocess.run(["redis-cli", "-p", str(node.port), "--rdb", cluster.directory + "/taken.rdb"],
+                                  capture_output=True, text=True, timeout=60, check=False)
+            assert done.returncode != 0 and "in the middle of a copy" in done.stderr, done
+            assert file.read_bytes() == whole
+        finally:
+            node.call("REPLICAOF", "NO", "ONE")  # the source ends its child with the connection
+        assert node.call("SAVE") == b"OK"
+        wait_until(lambda: "only a part of the source's data" in node.log_tail(100), "the log does not tell")
+
+
+def follow_and_back_up(node: Node, source: Source, series: str, value: bytes) -> None:
+    source.client.call("SET", "key", value)
+    node.call("REPLICAOF", *source.address)
+    wait_until(lambda: is_connected(node), "it does not follow")
+    backup(node, series)
+    node.call("REPLICAOF", "NO", "ONE")
+    source.client.call("FLUSHALL")
+
+
+def what_is_restored_is_not_replaced_by_the_source() -> None:
+    """Also if the cluster came from a restore itself."""
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *OPTIONS) as source:
+        cluster.form()
+        follow_and_back_up(cluster.nodes[0], source, cluster.directory + "/first", b"one")
+        with Restored(cluster.directory + "/first") as first:
+            assert first.info("replication")["role"] == "master" and first.call("GET", "key") == b"one"
+            follow_and_back_up(first, source, cluster.directory + "/second", b"two")
+        with Restored(cluster.directory + "/second") as second:
+            assert second.call("APPEND", "key", "!") == 4
+
+
+TESTS = [half_a_copy_is_not_saved, what_is_restored_is_not_replaced_by_the_source]
