@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 from typing import Any
 
-from avow import Client, Cluster, free_ports
+from avow import Client, Cluster, ReplyError, free_ports
 from follow_tests import has_all, is_connected, wait_until
 from import_tests import IMPORT, Source, check_same, contents, fill, sources
 
@@ -105,6 +105,11 @@ def the_cut_over_waits_for_the_copy() -> None:
         m.run("follow", PASSWORD="")
         m.run("cut")
         assert m.node.call("GET", "old") == b"1"
+        m.old.client.call("CLIENT", "UNPAUSE")
+        try:
+            raise AssertionError("the old server takes a write: %r" % m.old.client.call("SET", "late", 1))
+        except ReplyError as error:
+            assert str(error).startswith("NOREPLICAS"), error
 
 
 def from_sentinel_and_from_a_cluster_as_the_page_says() -> None:
@@ -154,5 +159,5 @@ def the_way_back_as_the_page_says() -> None:
         wait_until(lambda: contents(m.old.client) == want, "the old server does not follow")
 
 
-TESTS = [the_commands_for_moving_are_all_run, a_copy_as_the_page_says, a_cut_over_as_the_page_says, the_cut_over_waits_for_the_copy,
-         from_sentinel_and_from_a_cluster_as_the_page_says, the_way_back_as_the_page_says]
+TESTS = [the_commands_for_moving_are_all_run, a_copy_as_the_page_says, a_cut_over_as_the_page_says,
+         the_cut_over_waits_for_the_copy, from_sentinel_and_from_a_cluster_as_the_page_says, the_way_back_as_the_page_says]
