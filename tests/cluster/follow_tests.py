@@ -308,8 +308,12 @@ def a_copy_and_its_backlog_outlast_hand_overs() -> None:
         first, second, third = cluster.leader(), *cluster.followers()
 
         def hand_over(to: Node) -> None:
-            cluster.leader().call("RAFT", "TRANSFER", to.info("raft")["raft_node_id"])
-            wait_until(lambda: cluster.leader() is to, "the leader stays")
+            """A node that has much to apply may hand back before it is seen to lead."""
+            def leads() -> bool:
+                if cluster.leader() is not to:
+                    cluster.leader().call("RAFT", "TRANSFER", to.info("raft")["raft_node_id"])
+                return cluster.leader() is to
+            wait_until(leads, "the leader stays")
 
         def readers() -> list[int]:
             return [node.log_tail(1000).count("a reader of the source was started") for node in (first, second, third)]
