@@ -16,10 +16,8 @@
 #include "base/prng.h"
 #include "check/check.h"
 #include "check/restore_log.h"
-#include "command/acl_user.h"
 #include "kv/backup_set.h"
 #include "machine/entry.h"
-#include "machine/follow.h"
 #include "raft/types.h"
 
 #define WRITE_BYTES ((size_t)8 << 20)
@@ -298,30 +296,15 @@ static enum status open_sources(struct restore *r, struct error *e)
     return status;
 }
 
-/* REPLICAOF NO ONE: else a copy of whatever the source holds by now would replace what is restored.
- * Its origin is no node, and its boot, the index, is above that of each restore before. */
-static void encode_end_of_following(const struct restore *r, struct buf *to)
-{
-    uint8_t op[FOLLOW_HEAD_SIZE];
-    struct buf requests = {0};
-    follow_head(FOLLOW_END, 0, 0, op);
-    const struct bytes argument = bytes_of(op, sizeof(op));
-    request_encode(&requests, &(struct request){.kind = REQ_FOLLOW, .user = ACL_NODE_USER,
-                                                .args = &argument, .arg_count = 1});
-    const struct entry_head head = {.format = ENTRY_FORMAT, .count = 1, .boot = r->index + 1,
-                                    .batch = 1, .clock_ms = r->clock_ms};
-    entry_encode(to, &head, buf_bytes(&requests));
-    buf_clear(&requests);
-}
-
-/* The last entries, in a term that nobody has seen: it follows nobody, and is this node alone. */
+/* The last entries, in a term that nobody has seen. It follows no server, since a copy of whatever
+ * that holds by now would replace what is restored; and it is this node alone. */
 static enum status write_new_cluster(struct restore *r, struct error *e)
 {
     struct buf end = {0}, alone = {0};
     struct log_entry entries[2];
     size_t count = 0;
     if (r->members.level >= FEATURE_LEVEL_FOLLOW) {
-        encode_end_of_following(r, &end);
+        entry_end_following(r->index + 1, r->clock_ms, &end);
         entries[count++] = (struct log_entry){r->term + 1, RAFT_DATA, buf_bytes(&end)};
     }
     members_alone(&r->members, r->manifest.node, &alone);

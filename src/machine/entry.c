@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "base/encode.h"
 #include "base/panic.h"
+#include "command/acl_user.h"
 #include "command/secrets.h"
 #include "keyspace/evict.h"
 #include "keyspace/expire.h"
@@ -366,6 +367,20 @@ bool entry_is_skipped(struct bytes payload)
     const bool is_skipped = bytes_equal(payload, buf_bytes(&skipped));
     buf_clear(&skipped);
     return is_skipped;
+}
+
+/* Its origin is no node. The index as its boot makes it newer than such an entry before it. */
+void entry_end_following(uint64_t index, uint64_t clock_ms, struct buf *to)
+{
+    static const uint8_t end[FOLLOW_HEAD_SIZE] = {FOLLOW_END};
+    const struct bytes argument = bytes_of(end, sizeof(end));
+    const struct entry_head head = {
+        .format = ENTRY_FORMAT, .count = 1, .boot = index, .batch = 1, .clock_ms = clock_ms};
+    struct buf requests = {0};
+    request_encode(&requests, &(struct request){.kind = REQ_FOLLOW, .user = ACL_NODE_USER,
+                                                .args = &argument, .arg_count = 1});
+    entry_encode(to, &head, buf_bytes(&requests));
+    buf_clear(&requests);
 }
 
 uint64_t entry_boot_of(uint64_t node, struct bytes payload)

@@ -182,6 +182,9 @@ enum status entry_decode(struct bytes payload, struct entry_head *head, struct r
 void entry_skip(struct bytes payload, struct buf *to);
 bool entry_is_skipped(struct bytes payload);
 
+/* REPLICAOF NO ONE as the entry at index, appended to *to. From FEATURE_LEVEL_FOLLOW on. */
+void entry_end_following(uint64_t index, uint64_t clock_ms, struct buf *to);
+
 /* The header alone, nothing checked but its size; false: too short. */
 bool entry_peek(struct bytes payload, struct entry_head *head);
 
