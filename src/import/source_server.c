@@ -192,7 +192,7 @@ static bool scan_part(struct replica *r, uint32_t db, char cursor[static 32])
     redisReply *reply = redisCommand(r->c, "SCAN %s COUNT %d", cursor, SCAN_COUNT);
     bool right = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2;
     if (!right) {
-        stop(r, "the source cannot be scanned: %s", reply != NULL ? reply->str : r->c->errstr);
+        stop(r, "the source cannot be scanned: %s", address_why_not(r->c, reply));
         freeReplyObject(reply);
         return false;
     }

@@ -311,7 +311,7 @@ static bool become_import_source(redisContext *c, struct error *e)
     redisReply *reply = redisCommand(c, "CLIENT IMPORT-SOURCE ON");
     const bool is_one = reply != NULL && reply->type == REDIS_REPLY_STATUS;
     if (!is_one)
-        (void)!fail(e, STATUS_IO, "%s", reply == NULL ? c->errstr : reply->str);
+        (void)!fail(e, STATUS_IO, "%s", address_why_not(c, reply));
     freeReplyObject(reply);
     return is_one;
 }
@@ -519,7 +519,7 @@ bool target_library(struct target *t, struct bytes source)
     bool right = reply != NULL && (reply->type != REDIS_REPLY_ERROR || is_there);
     if (!right)
         give_up(t, "a library of the source is refused",
-                reply == NULL ? t->lane->c->errstr : reply->str);
+                address_why_not(t->lane->c, reply));
     if (right && is_there && !has_library(t, source)) {
         fprintf(stderr, "%s, with other functions, and stays (--replace allows that)\n",
                 reply->str);
@@ -641,7 +641,7 @@ bool target_is_empty(struct target *t, bool *is_empty)
 {
     redisReply *reply = redisCommand(t->lane->c, "INFO keyspace");
     if (reply == NULL || reply->type != REDIS_REPLY_STRING) {
-        give_up(t, "INFO", reply == NULL ? t->lane->c->errstr : reply->str);
+        give_up(t, "INFO", address_why_not(t->lane->c, reply));
         freeReplyObject(reply);
         return false;
     }

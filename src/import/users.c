@@ -48,7 +48,7 @@ static bool send_user(redisContext *c, struct line line, const char *path, struc
     const bool right = reply != NULL && reply->type == REDIS_REPLY_STATUS;
     if (!right)
         (void)!fail(e, STATUS_INVALID, "%s, line %u, user '%s': %s", path, line.number, name,
-                    reply == NULL ? c->errstr : reply->str);
+                    address_why_not(c, reply));
     freeReplyObject(reply);
     free(words);
     return right;
