@@ -4,20 +4,12 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from avow import Cluster, Node, ReplyError
+from avow import Cluster, Node
 from backup_tests import Restored, backup
-from follow_tests import is_connected, wait_until
+from follow_tests import is_connected, refusal, wait_until
 from import_tests import Source, sources
 
 OPTIONS = ("--repl-diskless-sync-delay", "0", "--enable-debug-command", "yes")
-
-
-def error_of(node: Node, *words: object) -> str:
-    try:
-        node.call(*words)
-    except ReplyError as error:
-        return str(error)
-    return ""
 
 
 def half_a_copy_is_not_saved() -> None:
@@ -31,9 +23,9 @@ def half_a_copy_is_not_saved() -> None:
         source.client.call("CONFIG", "SET", "rdb-key-save-delay", 50000)
         node.call("REPLICAOF", *source.address)
         try:
-            wait_until(lambda: error_of(node, "DBSIZE").startswith("LOADING"), "no copy begins")
-            assert "in the middle of a copy" in error_of(node, "SAVE")
-            assert "in the middle of a copy" in error_of(node, "RAFT", "BACKUP", cluster.directory + "/series")
+            wait_until(lambda: refusal(node, "DBSIZE").startswith("LOADING"), "no copy begins")
+            assert "in the middle of a copy" in refusal(node, "SAVE")
+            assert "in the middle of a copy" in refusal(node, "RAFT", "BACKUP", cluster.directory + "/series")
             done = subprocess.run(["redis-cli", "-p", str(node.port), "--rdb", cluster.directory + "/taken.rdb"],
                                   capture_output=True, text=True, timeout=60, check=False)
             assert done.returncode != 0 and "in the middle of a copy" in done.stderr, done

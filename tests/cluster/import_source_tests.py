@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from avow import Client, Cluster, Skipped, free_ports
-from follow_tests import wait_until
+from follow_tests import told_by, wait_until
 from import_tests import IMPORT, Source, run_import, sources, url_of
 
 AT_ONCE = ("--repl-diskless-sync-delay", "0", "--enable-debug-command", "yes")
@@ -17,14 +17,10 @@ def replica_of(port: int) -> Source:
     return Source(sources()[0], *AT_ONCE, "--replicaof", "127.0.0.1", str(port))
 
 
-def says(server: Source, text: bytes) -> bool:
-    return text in server.client.call("INFO")
-
-
 def an_import_never_writes_to_its_source() -> None:
     with Source(sources()[0], *AT_ONCE) as primary, replica_of(primary.address[1]) as replica:
         primary.client.call("ACL", "SETUSER", "copier", "on", ">secret", "+psync", "+replconf", "+ping")
-        wait_until(lambda: says(replica, b"master_link_status:up"), "the replica does not follow")
+        wait_until(lambda: "master_link_status:up" in told_by(replica, "INFO"), "the replica does not follow")
         without_info = "redis://copier:secret@%s:%d" % primary.address
         for source in ([primary.url(), "--follow"], [primary.url(), "--scan"], [replica.url()], [without_info, "--follow"]):
             assert "the source is the target" in run_import(*source, "--replace", "--to", primary.url(), status=1)
@@ -69,16 +65,17 @@ def a_server_without_the_data_is_not_copied_as_empty() -> None:
             assert "a replica without keys" in run_import(replica.url(), *to, status=1)
         with Source(sources()[0], *AT_ONCE) as primary, replica_of(primary.address[1]) as replica:
             primary.client.call("SET", "left", 1)
-            wait_until(lambda: says(replica, b"keys=1") and says(replica, b"status:up"), "the replica does not follow")
+            wait_until(lambda: all(text in told_by(replica, "INFO") for text in ("keys=1", "status:up")),
+                       "the replica does not follow")
             primary.process.kill()
-            wait_until(lambda: says(replica, b"status:down"), "the link stays")
+            wait_until(lambda: "status:down" in told_by(replica, "INFO"), "the link stays")
             assert "its data may be old" in run_import(replica.url(), *to)
             assert cluster.nodes[0].call("GET", "left") == b"1"
         slowly = ("--key-load-delay", "100000", "--loading-process-events-interval-bytes", "1024", "--rdbcompression", "no")
         with Source(sources()[0], *AT_ONCE, *slowly) as source:
             source.client.call("DEBUG", "POPULATE", 1000, "key", 1024)
             Client(source.address).send("DEBUG", "RELOAD")
-            wait_until(lambda: says(source, b"\nloading:1"), "it does not load")
+            wait_until(lambda: "\nloading:1" in told_by(source, "INFO"), "it does not load")
             assert "still loading" in run_import(source.url(), *to, status=1)
         for program in sources():
             port, settings = free_ports(1)[0], Path(cluster.directory, "sentinel.conf")
@@ -127,7 +124,7 @@ def a_redis_cluster_is_copied_whole_or_that_is_told() -> None:
         with subprocess.Popen([IMPORT, one.url(), "--cluster", *to], stderr=subprocess.PIPE, stdout=subprocess.DEVNULL,
                               text=True) as run:
             try:
-                wait_until(lambda: says(two, b"wait_bgsave"), "the second primary is not asked")
+                wait_until(lambda: "wait_bgsave" in told_by(two, "INFO"), "the second primary is not asked")
                 one.client.call("CLUSTER", "SETSLOT", 15495, "IMPORTING", second)
                 two.client.call("CLUSTER", "SETSLOT", 15495, "MIGRATING", first)
                 assert "slot 15495 of" in run_import(one.url(), "--cluster", *to, status=1)

@@ -125,7 +125,8 @@ def from_sentinel_and_from_a_cluster_as_the_page_says() -> None:
                        "the old cluster does not form")
         old.call("SET", "b", 1)  # slot 3300
         other.client.call("SET", "a", 1)  # slot 15495
-        assert "2 keys restored" in m.run("cluster")
+        text = m.run("cluster")
+        assert "2 keys restored" in text and " 0 differ" in text, text
         assert m.node.call("MGET", "a", "b") == [b"1", b"1"]
     with Moving() as m, tempfile.TemporaryDirectory(prefix="avow-sentinel-") as directory:
         m.old.client.call("SET", "a", 1)
