@@ -245,7 +245,7 @@ class LocalClient(Client):
         self.socket = socket.socket(socket.AF_UNIX)
         self.socket.settimeout(30)
         self.socket.connect(path)
-        self.buffer = b""
+        self.buffer = bytearray()
 
 
 def without_a_majority_nobody_is_judged_but_on_the_machine():

@@ -40,7 +40,7 @@ class Client:
     def __init__(self, address, timeout=None):
         self.socket = socket.create_connection(address, patience(30) if timeout is None else timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.buffer = b""
+        self.buffer = bytearray()
 
     def close(self):
         self.socket.close()
@@ -55,11 +55,16 @@ class Client:
             raise ConnectionError("closed by the server")
         self.buffer += data
 
+    def _take(self, size):
+        """So many bytes; the end of their line goes, too."""
+        data = bytes(self.buffer[:size])
+        del self.buffer[:size + 2]
+        return data
+
     def _line(self):
         while b"\r\n" not in self.buffer:
             self._fill()
-        line, self.buffer = self.buffer.split(b"\r\n", 1)
-        return line
+        return self._take(self.buffer.index(b"\r\n"))
 
     def receive(self):
         line = self._line()
@@ -76,8 +81,7 @@ class Client:
                 return None
             while len(self.buffer) < size + 2:
                 self._fill()
-            data, self.buffer = self.buffer[:size], self.buffer[size + 2:]
-            return data
+            return self._take(size)
         if kind == b"*":
             if int(rest) < 0:
                 return None
@@ -187,6 +191,13 @@ def sweep():
 
 
 next_port = itertools.count(12000 + os.getpid() % 10000)  # with peer ports below the range of outgoing connections
+SLOTS, SLOT_PORTS = 8, 1250
+
+
+def take_ports_of(slot):
+    """Processes of different slots never get the same port, which may be unbound for a while: a node restarts."""
+    global next_port
+    next_port = itertools.count(12000 + slot * SLOT_PORTS + os.getpid() % (SLOT_PORTS // 2))
 
 
 def free_ports(count):

@@ -41,7 +41,7 @@ class Wire(Client):
     """RESP as the peer channel uses it, on a connection that is there."""
 
     def __init__(self, connection):
-        self.socket, self.buffer = connection, b""
+        self.socket, self.buffer = connection, bytearray()
 
     def frame(self, body):
         self.socket.sendall(b"$%d\r\n%s\r\n" % (len(body), body))

@@ -66,7 +66,7 @@ def a_source_that_closes_idle_connections_is_followed_to_the_end() -> None:
 def serve_keys_that_end(listener: socket.socket, payload: bytes) -> None:
     """A source before 7.0. Its keys are named by what PTTL says of them just behind their DUMP."""
     requests = Client.__new__(Client)
-    requests.socket, requests.buffer = listener.accept()[0], b""
+    requests.socket, requests.buffer = listener.accept()[0], bytearray()
     replies = {b"INFO": b"$12\r\n\ndb0:keys=3\n\r\n", b"SELECT": b"+OK\r\n", b"DUMP": b"$%d\r\n%s\r\n" % (len(payload), payload),
                b"SCAN": b"*2\r\n$1\r\n0\r\n*3\r\n$2\r\n-2\r\n$2\r\n-1\r\n$1\r\n0\r\n"}
     with requests.socket, contextlib.suppress(ConnectionError):

@@ -108,6 +108,8 @@ def contents(client: Client, dbs: tuple[int, ...] = (0, 9)) -> dict[tuple[int, b
         client.call("SELECT", db)
         for key in client.call("KEYS", "*"):
             kind = client.call("TYPE", key)
+            if kind == b"none":  # gone since, as in a replica that begins to load
+                continue
             command, *rest = READ[kind]
             value = client.call(command, key, *rest)
             if kind == b"set":

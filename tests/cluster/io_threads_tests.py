@@ -22,7 +22,7 @@ Connect = Callable[[], socket.socket]
 
 def client_over(connection: socket.socket) -> Client:
     client = Client.__new__(Client)
-    client.socket, client.buffer = connection, b""
+    client.socket, client.buffer = connection, bytearray()
     return client
 
 
