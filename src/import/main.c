@@ -1,5 +1,6 @@
 /* main.c -- avow-import: arguments, and what is told in the end. */
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -217,6 +218,7 @@ int main(int argc, char **argv)
         puts("avow-import " PACKAGE_VERSION);
         return 0;
     }
+    signal(SIGPIPE, SIG_IGN); /* hiredis writes without MSG_NOSIGNAL */
     const int mistake = parse(argc, argv, &a);
     struct users acl = {.path = a.users};
     const int status = mistake != 0 ? mistake : run(&a, &acl);

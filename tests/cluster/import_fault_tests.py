@@ -3,9 +3,11 @@ from __future__ import annotations
 
 import contextlib
 import os
+import signal
 import socket
 import subprocess
 import threading
+import time
 from pathlib import Path
 
 from avow import Client, Cluster
@@ -29,6 +31,28 @@ def a_copy_outlasts_a_lost_majority() -> None:
         assert "%d keys restored" % KEYS in text and " 0 differ" in text, text
         names = ["key:%d" % i for i in range(KEYS)]
         assert cluster.nodes[0].call("MGET", *names) == source.client.call("MGET", *names)
+
+
+def a_copy_outlasts_a_restart_of_its_node() -> None:
+    """The import is stopped meanwhile, so that it goes on by writing to connections that are gone."""
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], "--enable-debug-command", "yes", "--rdbcompression", "no") as source:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("FLUSHALL")
+        source.client.call("DEBUG", "POPULATE", KEYS, "key", 4000)
+        source.client.call("SAVE")
+        with subprocess.Popen([IMPORT, source.file("dump.rdb"), "--to", url_of(cluster)], stdout=subprocess.PIPE) as process:
+            try:
+                wait_until(lambda: node.call("DBSIZE") > KEYS / 4, "no keys come")
+                process.send_signal(signal.SIGSTOP)
+                time.sleep(0.5)
+                assert node.terminate() == 0
+                node.start()
+                process.send_signal(signal.SIGCONT)
+                assert process.wait(90) == 0, process.returncode
+            finally:
+                process.kill()
+        assert node.call("DBSIZE") == KEYS
 
 
 def a_value_that_cannot_be_compared_is_not_called_absent() -> None:
@@ -148,6 +172,6 @@ def a_wrong_file_of_users_is_named_before_a_key_is_sent() -> None:
 
 
 TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
-         a_copy_outlasts_a_lost_majority, a_value_that_cannot_be_compared_is_not_called_absent,
+         a_copy_outlasts_a_lost_majority, a_copy_outlasts_a_restart_of_its_node, a_value_that_cannot_be_compared_is_not_called_absent,
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
          a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing]
