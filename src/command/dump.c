@@ -1,7 +1,11 @@
 /* dump.c -- DUMP and RESTORE: a key's value as bytes in Redis's form (rdb.h), and back.
  *
  * A payload is read and checked whole before the first row is written: RESTORE runs on every node,
- * and what one cannot finish none can. */
+ * and what one cannot finish none can.
+ *
+ * With APPEND a value that is too large for one entry of the log comes in pieces, each a payload of
+ * some of its elements (import/rdb_pieces.h). A piece says how many are there before it, so none is
+ * added twice, or behind a gap. */
 
 #include "command/args.h"
 #include "command/distinct.h"
@@ -10,6 +14,7 @@
 #include "command/rdb_stream.h"
 #include "command/room.h"
 #include "command/settings.h"
+#include "command/string.h"
 #include "command/table.h"
 #include "command/zset.h"
 
@@ -38,15 +43,16 @@ static void dump(struct exec *x)
 /* --- RESTORE: arguments ----------------------------------------------------------------------- */
 
 struct restore {
-    bool replace, absttl, has_idletime, has_freq;
+    bool replace, absttl, has_idletime, has_freq, appends;
     int64_t idle_s, frequency;
+    int64_t before;    /* APPEND: elements that the key has; of a string bytes */
     uint64_t deadline; /* 0: none */
     bool is_due;
 };
 
 static bool parse_options(struct exec *x, struct restore *r)
 {
-    static const int64_t seconds[] = {0, INT64_MAX}, frequency[] = {0, 255};
+    static const int64_t from_zero[] = {0, INT64_MAX}, frequency[] = {0, 255};
     for (uint32_t i = 4; i < x->arg_count; i++) {
         const bool has_next = i + 1 < x->arg_count;
         int64_t number;
@@ -57,7 +63,7 @@ static bool parse_options(struct exec *x, struct restore *r)
         } else if (arg_is(x, i, "idletime") && has_next && !r->has_freq) {
             r->has_idletime = true;
             if (!arg_int64(x, ++i, &number) ||
-                !arg_int64_range(x, i, seconds, &r->idle_s,
+                !arg_int64_range(x, i, from_zero, &r->idle_s,
                                  "ERR Invalid IDLETIME value, must be >= 0"))
                 return false;
         } else if (arg_is(x, i, "freq") && has_next && !r->has_idletime) {
@@ -65,6 +71,11 @@ static bool parse_options(struct exec *x, struct restore *r)
             if (!arg_int64(x, ++i, &number) ||
                 !arg_int64_range(x, i, frequency, &r->frequency,
                                  "ERR Invalid FREQ value, must be >= 0 and <= 255"))
+                return false;
+        } else if (has_next && arg_is_at(x, i, "append", RDB_LEVEL_APPEND)) {
+            r->appends = true;
+            if (!arg_int64_range(x, ++i, from_zero, &r->before,
+                                 "ERR Invalid APPEND value, must be >= 0"))
                 return false;
         } else {
             reply_syntax_error(x);
@@ -108,13 +119,14 @@ static bool has_duplicates(struct exec *x, const struct rdb_value *v)
 }
 
 /* False: it has replied. */
-static bool read_payload(struct exec *x, struct rdb_value *v)
+static bool read_payload(struct exec *x, const struct restore *r, struct rdb_value *v)
 {
     const uint64_t room = room_left(x) / 2; /* the value here, and its rows */
     const struct rdb_limits limits = {
         .level = x->level,
         .elements_max = x->settings->apply_rows_max,
         .unpacked_max = MIN(x->settings->proto_max_bulk_len, room),
+        .is_piece = r->appends,
     };
     enum rdb_result result = rdb_read(x->args[3], &limits, x->arena, v);
     if (result == RDB_OK && has_duplicates(x, v))
@@ -142,7 +154,6 @@ static bool read_payload(struct exec *x, struct rdb_value *v)
         reply_error(x, "ERR the payload unpacks to more bytes than proto-max-bulk-len allows");
         break;
     }
-    rdb_value_clear(v);
     return false;
 }
 
@@ -190,10 +201,20 @@ static enum encoding encoding_for(const struct exec *x, const struct rdb_value *
     }
 }
 
+static enum encoding encoding_of_large(enum type type)
+{
+    return type == TYPE_LIST   ? ENCODING_QUICKLIST
+           : type == TYPE_ZSET ? ENCODING_SKIPLIST
+                               : ENCODING_HASHTABLE;
+}
+
 static void put_elements(struct exec *x, struct object *o, const struct rdb_value *v)
 {
-    const enum encoding encoding = encoding_for(x, v);
-    object_create(o, v->type, encoding);
+    const bool is_new = o->type == TYPE_NONE;
+    const enum encoding encoding = is_new ? encoding_for(x, v) : encoding_of_large(v->type);
+    if (is_new)
+        object_create(o, v->type, encoding);
+    o->encoding = encoding;
     for (size_t i = 0; i < v->count && !room_is_over(x); i++) {
         const struct bytes element = v->elements[i];
         if (v->type == TYPE_LIST)
@@ -211,12 +232,14 @@ static void put_elements(struct exec *x, struct object *o, const struct rdb_valu
     o->encoding = encoding;
 }
 
-/* s: the key, absent; a stream if the value is one. */
+/* s: the key, absent or one that the value continues; a stream if the value is one. */
 static void put_value(struct exec *x, struct stream *s, const struct rdb_value *v,
                       uint64_t deadline)
 {
     struct object *o = &s->object;
-    if (v->type == TYPE_STRING)
+    if (o->type == TYPE_STRING)
+        object_write_string(o, object_string_size(o), v->elements[0]);
+    else if (v->type == TYPE_STRING)
         object_set_string(o, v->elements[0]);
     else if (v->type == TYPE_STREAM)
         rdb_stream_restore(v->stream, x->level, s);
@@ -239,31 +262,56 @@ static void note_use(struct exec *x, struct object *o, const struct restore *r)
         object_set_use(o, ACCESS_FREQUENCY, (uint64_t)r->frequency);
 }
 
-/* RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency] */
+/* Whether the piece v is the next one of o; false: it has replied. Fields of a hash may expire
+ * between pieces, and are the same when put twice: so there the count is a lower bound. */
+static bool is_next_piece(struct exec *x, const struct restore *r, const struct object *o,
+                          const struct rdb_value *v)
+{
+    const enum type type = r->replace ? TYPE_NONE : o->type;
+    const uint64_t has = type == TYPE_NONE     ? 0
+                         : type == TYPE_STRING ? object_string_size(o)
+                                               : object_count(o);
+    if (type == TYPE_NONE && r->is_due) /* the earlier pieces have expired */
+        return true;
+    if (type != TYPE_NONE && type != v->type)
+        reply_wrong_type(x);
+    else if (has < (uint64_t)r->before)
+        reply_error(x, "ERR the key has fewer elements than APPEND says");
+    else if (has > (uint64_t)r->before && type != TYPE_HASH)
+        reply_error(x, "BUSYKEY the key has more elements than APPEND says");
+    else if (type == TYPE_STREAM && !rdb_stream_follows(v->stream, o))
+        reply_error(x, "ERR the payload has entries that are not behind the stream's last ID");
+    else
+        return type != TYPE_STRING || string_may_grow(x, has, v->elements[0].size);
+    return false;
+}
+
+/* RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency] [APPEND count] */
 static void restore(struct exec *x)
 {
     struct restore r = {0};
-    struct rdb_value v;
+    struct rdb_value v = {0};
     struct stream s = {.added = 0};
     struct object *o = &s.object;
     if (!parse_options(x, &r))
         return;
     object_open(x->keyspace, x->db, x->args[1], o);
     const bool was_there = o->type != TYPE_NONE;
-    if (was_there && !r.replace) {
+    if (was_there && !r.replace && !r.appends) {
         reply_error(x, "BUSYKEY Target key name already exists.");
-    } else if (parse_ttl(x, &r) && read_payload(x, &v)) {
+    } else if (parse_ttl(x, &r) && read_payload(x, &r, &v) &&
+               (!r.appends || is_next_piece(x, &r, o, &v))) {
         if (was_there && r.is_due)
             delete_key(x, o);
-        else if (was_there)
+        else if (was_there && r.replace)
             object_delete(o);
         if (!r.is_due) {
             put_value(x, &s, &v, r.deadline);
             note_use(x, o, &r);
         }
-        rdb_value_clear(&v);
         reply_ok(x);
     }
+    rdb_value_clear(&v);
     object_close(o);
 }
 

@@ -28,6 +28,7 @@ struct settings;
 #define RDB_LEVEL_TIMED 2 /* feature level from which on all members write and take those */
 #define RDB_LEVEL_NEWER 4 /* and read payloads of any version whose type they know */
 #define RDB_LEVEL_ARRAY 6
+#define RDB_LEVEL_APPEND 11 /* RESTORE ... APPEND */
 #define RDB_FOOTER_SIZE 10
 
 struct rdb_limits {
@@ -35,6 +36,7 @@ struct rdb_limits {
     uint64_t elements_max;
     uint64_t unpacked_max; /* bytes that the payload tells in fewer: strings that are compressed,
                             * names that entries of a stream have in common */
+    bool is_piece;         /* of a larger value: a stream's facts need not fit these entries */
 };
 
 enum rdb_result {
@@ -64,7 +66,7 @@ struct rdb_value {
 enum rdb_result rdb_read(struct bytes payload, const struct rdb_limits *limits,
                          struct arena *arena, struct rdb_value *v);
 void rdb_value_clear(struct rdb_value *v);
-/* Makes an absent key that array. */
+/* Makes an absent key that array, or adds to an array. */
 void rdb_array_restore(const struct rdb_value *v, struct object *o);
 /* What a type that is not here is called: "an array (Redis 8.8)"; NULL: no server has it. */
 const char *rdb_type_name(uint8_t rdb_type);

@@ -155,7 +155,8 @@ bool rdb_read_array(struct rdb_source *s)
 
 void rdb_array_restore(const struct rdb_value *v, struct object *o)
 {
-    array_create(o);
+    if (o->type == TYPE_NONE)
+        array_create(o);
     for (size_t i = 0; i < v->count; i++)
         array_put(o, v->indexes[i], v->elements[i]);
     array_set_next(o, v->next);

@@ -59,8 +59,12 @@ struct rdb_stream {
 };
 
 void rdb_stream_free(struct rdb_stream *s); /* NULL: nothing to do */
+void rdb_put_id(struct buf *out, struct stream_id id); /* as two lengths */
 
-/* Makes an absent key that stream, in rows of that feature level. */
+/* Whether its entries all lie behind the last id of this stream. */
+bool rdb_stream_follows(const struct rdb_stream *from, const struct object *stream);
+/* Makes an absent key that stream, in rows of that feature level, or adds to a stream that it
+ * follows. Groups, consumers and producers that are there stay; pending entries are replaced. */
 void rdb_stream_restore(const struct rdb_stream *from, uint32_t level, struct stream *stream);
 
 #endif

@@ -406,6 +406,11 @@ static bool read_facts(struct rdb_source *source, int form)
         return false;
     if (has_entries)
         last = s->nodes[s->node_count - 1].last;
+    if (source->limits->is_piece) {
+        s->last = stream_id_max(s->last, last);
+        s->added = MAX(s->added, s->entry_count);
+        return true;
+    }
     return rdb_corrupt_unless(source, length == s->entry_count) &&
            rdb_corrupt_unless(source, stream_id_compare(first, first_there) == 0) &&
            rdb_corrupt_unless(source, stream_id_compare(last, s->last) <= 0);
@@ -479,17 +484,30 @@ void rdb_stream_free(struct rdb_stream *s)
 
 /* --- rows ------------------------------------------------------------------------------------- */
 
-static void restore_group(const struct rdb_stream *from, const struct rdb_group *r,
-                          struct stream *s)
+static void restore_pending(struct stream *s, struct stream_group *g, bool is_old_group,
+                            const struct stream_pending *p)
 {
-    struct stream_group g = {.name = r->name, .last = r->last, .entries_read = r->entries_read};
-    if (!r->has_entries_read)
-        g.entries_read = stream_entries_up_to(s, r->last);
-    group_create(s, &g);
+    struct stream_pending old;
+    pending_put(s, g, is_old_group && pending_find(&s->object, g, p->id, &old) ? &old : NULL, p);
+}
+
+static void restore_group(const struct rdb_stream *from, const struct rdb_group *r,
+                          struct stream *s, bool is_old_stream)
+{
+    struct stream_group g;
+    struct stream_consumer old;
+    const bool is_old = is_old_stream && group_find(s, r->name, &g);
+    if (!is_old) {
+        g = (struct stream_group){.name = r->name, .last = r->last};
+        g.entries_read = r->has_entries_read ? r->entries_read : stream_entries_up_to(s, r->last);
+        group_create(s, &g);
+    }
     uint64_t *numbers = xmalloc(r->consumer_count * sizeof(*numbers));
     for (size_t i = 0; i < r->consumer_count; i++) {
         const struct rdb_consumer *c = &from->consumers[r->first_consumer + i];
-        numbers[i] = consumer_create(s, &g, c->name, c->seen_ms, c->active_ms);
+        numbers[i] = is_old && consumer_find(&s->object, &g, c->name, &old)
+                         ? old.number
+                         : consumer_create(s, &g, c->name, c->seen_ms, c->active_ms);
     }
     for (size_t i = 0; i < r->pending_count; i++) {
         const struct rdb_pending *p = &from->pending[r->first_pending + i];
@@ -498,7 +516,7 @@ static void restore_group(const struct rdb_stream *from, const struct rdb_group 
         const struct stream_pending row = {.id = p->id, .delivered_ms = p->delivered_ms,
                                            .deliveries = p->deliveries,
                                            .consumer = numbers[p->consumer - r->first_consumer]};
-        pending_put(s, &g, NULL, &row);
+        restore_pending(s, &g, is_old, &row);
     }
     free(numbers);
     if (r->released_count > 0)
@@ -506,7 +524,7 @@ static void restore_group(const struct rdb_stream *from, const struct rdb_group 
     for (size_t i = 0; i < r->released_count; i++) {
         const struct rdb_pending *p = &from->pending[from->released[r->first_released + i]];
         const struct stream_pending row = {.id = p->id, .deliveries = p->deliveries};
-        pending_put(s, &g, NULL, &row);
+        restore_pending(s, &g, is_old, &row);
     }
     group_save(s, &g);
 }
@@ -527,6 +545,8 @@ static void restore_producers(const struct rdb_stream *from, struct stream *s)
     if (from->duration_s == 0 || s->level < STREAM_LEVEL_PRODUCERS)
         return;
     producers_get(&s->object, &p);
+    if (p.producers > 0)
+        return;
     p.duration_s = from->duration_s;
     p.ids_max = from->ids_max;
     if (from->produced_count > 0)
@@ -543,11 +563,26 @@ static void restore_producers(const struct rdb_stream *from, struct stream *s)
         producers_put(s, &p);
 }
 
+bool rdb_stream_follows(const struct rdb_stream *from, const struct object *stream)
+{
+    struct stream s;
+    stream_facts(stream, &s);
+    return from->node_count == 0 || stream_id_compare(from->nodes[0].first, s.last) > 0;
+}
+
 void rdb_stream_restore(const struct rdb_stream *from, uint32_t level, struct stream *s)
 {
+    const bool is_old = s->object.type != TYPE_NONE;
     s->level = level;
-    stream_create(s);
-    s->last_node = STREAM_ID_MIN;
+    if (is_old) {
+        stream_facts(&s->object, s);
+    } else {
+        stream_create(s);
+        s->first = s->last = s->max_deleted = s->last_node = STREAM_ID_MIN;
+        s->added = s->node_count = s->group_count = s->last_number = 0;
+    }
+    if (object_count(&s->object) == 0 && from->entry_count > 0)
+        s->first = from->entries[0].id;
     for (size_t i = 0, entry = 0; i < from->node_count; i++) {
         struct stream_node n = from->nodes[i];
         n.value_bytes = 0;
@@ -561,14 +596,12 @@ void rdb_stream_restore(const struct rdb_stream *from, uint32_t level, struct st
         object_put(&s->object, SPACE_ENTRY, stream_id_encode(from->entries[i].id, key),
                    from->entries[i].row);
     }
-    s->node_count = from->node_count;
-    s->first = from->entry_count > 0 ? from->entries[0].id : STREAM_ID_MIN;
-    s->last = from->last;
-    s->max_deleted = from->max_deleted;
-    s->added = from->added;
-    s->group_count = s->last_number = 0;
+    s->node_count += from->node_count;
+    s->last = stream_id_max(s->last, from->last);
+    s->max_deleted = stream_id_max(s->max_deleted, from->max_deleted);
+    s->added = is_old ? MAX(s->added + from->entry_count, from->added) : from->added;
     for (size_t i = 0; i < from->group_count; i++)
-        restore_group(from, &from->groups[i], s);
+        restore_group(from, &from->groups[i], s, is_old);
     restore_producers(from, s);
     stream_keep_facts(s);
 }

@@ -5,7 +5,7 @@
 #include "base/panic.h"
 #include "command/rdb_blob.h"
 #include "command/rdb_parts.h"
-#include "command/stream_group.h"
+#include "command/rdb_stream.h"
 #include "command/stream_producers.h"
 
 #define ENTRY_SAME_NAMES 2
@@ -118,7 +118,7 @@ static void put_node(const struct stream_node *n, struct object_cursor *entries,
 
 /* --- groups ----------------------------------------------------------------------------------- */
 
-static void put_id_lengths(struct buf *out, struct stream_id id)
+void rdb_put_id(struct buf *out, struct stream_id id)
 {
     rdb_put_length(out, id.ms);
     rdb_put_length(out, id.seq);
@@ -168,7 +168,7 @@ static void put_group(struct object *o, const struct stream_group *g, enum rdb_t
     struct consumer_cursor cursor;
     struct stream_consumer c;
     rdb_put_string(out, g->name);
-    put_id_lengths(out, g->last);
+    rdb_put_id(out, g->last);
     rdb_put_length(out, (uint64_t)g->entries_read);
     put_pending(o, g, NULL, t);
     rdb_put_length(out, g->consumer_count);
@@ -205,7 +205,7 @@ static void put_producers(struct object *o, const struct stream_producers *p,
         while (d.next != 0) {
             producers_id(o, d.next, &d);
             rdb_put_string(out, d.id);
-            put_id_lengths(out, d.entry);
+            rdb_put_id(out, d.entry);
         }
     }
     object_cursor_close(&cursor);
@@ -255,9 +255,9 @@ void rdb_put_stream(struct object *o, const struct rdb_target *t)
     rdb_put_length(out, s.node_count);
     put_nodes(o, t);
     rdb_put_length(out, object_count(o));
-    put_id_lengths(out, s.last);
-    put_id_lengths(out, s.first);
-    put_id_lengths(out, s.max_deleted);
+    rdb_put_id(out, s.last);
+    rdb_put_id(out, s.first);
+    rdb_put_id(out, s.max_deleted);
     rdb_put_length(out, s.added);
     rdb_put_length(out, s.group_count);
     group_walk(o, &cursor);

@@ -57,3 +57,13 @@ bool command_next(struct input *in, struct buf *raw, char name[static COMMAND_NA
     in->copy = NULL;
     return right;
 }
+
+void command_append(struct buf *to, const struct bytes *words, size_t count)
+{
+    buf_printf(to, "*%zu\r\n", count);
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(to, "$%zu\r\n", words[i].size);
+        buf_append_bytes(to, words[i]);
+        buf_append_string(to, "\r\n");
+    }
+}

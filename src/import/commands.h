@@ -8,5 +8,6 @@
 /* One request; raw is all of it, name its first word in lower case. False: see the input. */
 #define COMMAND_NAME_SIZE 24
 bool command_next(struct input *in, struct buf *raw, char name[static COMMAND_NAME_SIZE]);
+void command_append(struct buf *to, const struct bytes *words, size_t count);
 
 #endif

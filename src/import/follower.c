@@ -16,6 +16,7 @@
 #include "import/delivery.h"
 #include "import/parent.h"
 #include "import/psync.h"
+#include "import/rdb_pieces.h"
 #include "machine/follow.h"
 
 #define BATCH_SIZE_MAX ((size_t)64 << 20) /* a larger transaction of the source becomes several */
@@ -25,7 +26,7 @@
 #define SPOOL_RESERVES 4 /* times disk-reserve stay free: the node refuses writes below 2 or 3 */
 
 /* What the node says first. */
-enum { TOLD_ID = PARENT_TLS_WORDS, TOLD_DIR, TOLD_DISK_RESERVE, TOLD_COUNT };
+enum { TOLD_ID = PARENT_TLS_WORDS, TOLD_DIR, TOLD_DISK_RESERVE, TOLD_LEVEL, TOLD_COUNT };
 
 struct follower {
     struct delivery log;
@@ -97,16 +98,6 @@ static bool take_over(struct follower *f)
 
 /* --- the copy --------------------------------------------------------------------------------- */
 
-static void add_command(struct follower *f, const struct bytes *args, size_t count)
-{
-    buf_printf(&f->batch, "*%zu\r\n", count);
-    for (size_t i = 0; i < count; i++) {
-        buf_printf(&f->batch, "$%zu\r\n", args[i].size);
-        buf_append_bytes(&f->batch, args[i]);
-        buf_append_string(&f->batch, "\r\n");
-    }
-}
-
 static struct bytes digits_of(uint64_t number, char text[static 24])
 {
     return bytes_of(text, (size_t)snprintf(text, 24, "%" PRIu64, number));
@@ -116,7 +107,7 @@ static void add_select(struct follower *f, uint32_t db)
 {
     char digits[24];
     const struct bytes select[] = {BYTES("SELECT"), digits_of(db, digits)};
-    add_command(f, select, ARRAY_COUNT(select));
+    command_append(&f->batch, select, ARRAY_COUNT(select));
     f->has_selected = true;
     f->db = db;
 }
@@ -136,25 +127,48 @@ static bool refuse_key(void *context, const struct rdb_key *key, const char *wha
     return false;
 }
 
-static bool copy_key(void *context, const struct rdb_key *key)
+/* piece: NULL, or of which the key's payload is. */
+static bool restore(struct follower *f, const struct rdb_key *key, const struct piece *piece)
 {
-    struct follower *f = context;
-    char digits[24];
+    char deadline[24], before[24];
     if (key->payload.size > REQUEST_SIZE_MAX)
         return refuse_key(f, key, "a value of more than 1000 MB");
     if (!f->has_selected || f->db != key->db)
         add_select(f, key->db);
-    const struct bytes restore[] = {BYTES("RESTORE"), key->name, digits_of(key->expire_ms, digits),
-                                    key->payload, BYTES("REPLACE"), BYTES("ABSTTL")};
-    add_command(f, restore, ARRAY_COUNT(restore));
+    struct bytes words[7] = {BYTES("RESTORE"), key->name, digits_of(key->expire_ms, deadline),
+                             key->payload, BYTES("ABSTTL")};
+    size_t count = 5;
+    words[count++] = piece == NULL ? BYTES("REPLACE") : BYTES("APPEND");
+    if (piece != NULL)
+        words[count++] = digits_of(piece->before, before);
+    command_append(&f->batch, words, count);
     return flush_full(f);
+}
+
+static bool copy_key(void *context, const struct rdb_key *key)
+{
+    return restore(context, key, NULL);
+}
+
+static bool begin_large(void *context, const struct rdb_key *key, bool *takes_pieces)
+{
+    const struct follower *f = context;
+    (void)key;
+    *takes_pieces = strtoul(f->told->element[TOLD_LEVEL]->str, NULL, 10) >= RDB_LEVEL_APPEND;
+    return true;
+}
+
+/* Into the key itself: nobody reads during a copy. */
+static bool copy_piece(void *context, const struct piece *piece)
+{
+    return restore(context, &piece->key, piece);
 }
 
 static bool copy_library(void *context, struct bytes source)
 {
     struct follower *f = context;
     const struct bytes load[] = {BYTES("FUNCTION"), BYTES("LOAD"), BYTES("REPLACE"), source};
-    add_command(f, load, ARRAY_COUNT(load));
+    command_append(&f->batch, load, ARRAY_COUNT(load));
     return flush_full(f);
 }
 
@@ -175,14 +189,15 @@ static bool copy_all(struct follower *f)
     static const struct bytes flush[] = {BYTES("FLUSHALL")};
     static const struct bytes forget[] = {BYTES("FUNCTION"), BYTES("FLUSH")};
     uint32_t stream_db = 0;
-    const struct rdb_visitor visitor = {copy_key, copy_library, refuse_key, f, &stream_db};
+    const struct rdb_visitor visitor = {copy_key,   begin_large, copy_piece, copy_library,
+                                        refuse_key, f,           &stream_db};
     if (input_at_end(&f->in)) /* clients read what there is until the copy begins to come */
         return stop(f, "%s", "the source ended the connection before it sent its data");
     if (!place(f, FOLLOW_COPIES, "", 0))
         return false;
     f->catches_up = true;
-    add_command(f, flush, ARRAY_COUNT(flush));
-    add_command(f, forget, ARRAY_COUNT(forget));
+    command_append(&f->batch, flush, ARRAY_COUNT(flush));
+    command_append(&f->batch, forget, ARRAY_COUNT(forget));
     return psync_read_rdb(&f->in, &f->answer, &visitor) && begin_stream(f, stream_db);
 }
 

@@ -15,6 +15,7 @@ struct input {
     uint64_t position; /* bytes consumed since the begin */
     uint64_t size;     /* of a file; 0: unknown */
     uint64_t sum;      /* CRC-64 of the bytes consumed */
+    uint64_t saved;    /* bytes by which the strings of an RDB were shorter for their compression */
     struct buf *copy;  /* not NULL: all that is consumed is appended there, too */
     struct error error;
 };

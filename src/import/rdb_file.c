@@ -8,181 +8,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc64.h"
+#include "base/clock.h"
 #include "base/encode.h"
 #include "command/rdb_parts.h"
+#include "import/rdb_forms.h"
+#include "import/rdb_pieces.h"
 
 #define MAGIC_SIZE 9 /* "REDIS" and four digits, or "VALKEY" and three */
 #define LIBRARY_SIZE_MAX (64 << 20)
-
-/* --- values ----------------------------------------------------------------------------------- */
-
-/* How the value of each type is laid out:
- *     S string   L length   D score as text   M value of a module   A element of an array
- *     8 E        so many bytes: 8, or 16 for an id of a stream
- *     *(...)     a length, and what is in the parentheses so many times
- * Streams: nodes, facts, groups of { name, facts, pending, consumers of { name, times, ids } }. */
-static const char *const FORMS[] = {
-    [RDB_STRING] = "S",
-    [RDB_LIST] = "*(S)",
-    [RDB_SET] = "*(S)",
-    [RDB_ZSET] = "*(SD)",
-    [RDB_HASH] = "*(SS)",
-    [RDB_ZSET_2] = "*(S8)",
-    [7] = "M",
-    [RDB_HASH_ZIPMAP] = "S",
-    [RDB_LIST_ZIPLIST] = "S",
-    [RDB_SET_INTSET] = "S",
-    [RDB_ZSET_ZIPLIST] = "S",
-    [RDB_HASH_ZIPLIST] = "S",
-    [RDB_LIST_QUICKLIST] = "*(S)",
-    [RDB_STREAM] = "*(SS)LLL*(SLL*(E8L)*(S8*(E)))",
-    [RDB_HASH_LISTPACK] = "S",
-    [RDB_ZSET_LISTPACK] = "S",
-    [RDB_LIST_QUICKLIST_2] = "*(LS)",
-    [RDB_STREAM_2] = "*(SS)LLLLLLLL*(SLLL*(E8L)*(S8*(E)))",
-    [RDB_SET_LISTPACK] = "S",
-    [RDB_STREAM_3] = "*(SS)LLLLLLLL*(SLLL*(E8L)*(S88*(E)))",
-    [RDB_HASH_VALKEY] = "*(SS8)",
-    [RDB_HASH_TIMED] = "8*(LSS)",
-    [RDB_HASH_TIMED_LISTPACK] = "8S",
-    [RDB_STREAM_4] = "*(SS)LLLLLLLL*(SLLL*(E8L)*(S88*(E)))LL*(S*(SLL))LL",
-    [RDB_STREAM_5] = "*(SS)LLLLLLLL*(SLLL*(E8L)*(S88*(E))*(E))LL*(S*(SLL))LL",
-    [RDB_ARRAY] = "*A",
-};
-
-static bool read_length_from(struct input *in, uint8_t head, uint64_t *length)
-{
-    struct bytes rest;
-    if (head < RDB_LENGTH_14) {
-        *length = head;
-        return true;
-    }
-    if (head >= RDB_NO_LENGTH)
-        return input_fail(in, "no length stands here");
-    const size_t size = head < RDB_LENGTH_32 ? 1 : head == RDB_LENGTH_32 ? 4 : 8;
-    if (!input_read(in, size, &rest))
-        return false;
-    const uint8_t *data = bytes_data(rest);
-    *length = size == 1   ? (uint64_t)(head & 0x3f) << 8 | *data
-              : size == 4 ? get_be32(data)
-                          : get_be64(data);
-    return true;
-}
-
-static bool read_length(struct input *in, uint64_t *length)
-{
-    uint8_t head;
-    return input_u8(in, &head) && read_length_from(in, head, length);
-}
-
-static bool skip_string(struct input *in)
-{
-    uint8_t head;
-    uint64_t size, unpacked;
-    if (!input_u8(in, &head))
-        return false;
-    switch (head) {
-    case RDB_NO_LENGTH | RDB_INT8:
-        return input_skip(in, 1);
-    case RDB_NO_LENGTH | RDB_INT16:
-        return input_skip(in, 2);
-    case RDB_NO_LENGTH | RDB_INT32:
-        return input_skip(in, 4);
-    case RDB_NO_LENGTH | RDB_COMPRESSED:
-        return read_length(in, &size) && read_length(in, &unpacked) && input_skip(in, size);
-    default:
-        return read_length_from(in, head, &size) && input_skip(in, size);
-    }
-}
-
-static bool skip_text_score(struct input *in)
-{
-    uint8_t size;
-    return input_u8(in, &size) && (size >= 253 || input_skip(in, size));
-}
-
-/* Since Redis 4 a module's value tells of what it is made: opcodes up to 0. */
-static bool skip_module_value(struct input *in)
-{
-    uint64_t opcode, number;
-    do {
-        if (!read_length(in, &opcode))
-            return false;
-        const bool right = opcode == 0                  ? true
-                           : opcode <= 2                ? read_length(in, &number)
-                           : opcode == 3 || opcode == 4 ? input_skip(in, opcode == 3 ? 4 : 8)
-                           : opcode == 5                ? skip_string(in)
-                                                        : input_fail(in, "no module wrote this");
-        if (!right)
-            return false;
-    } while (opcode != 0);
-    return true;
-}
-
-/* count elements, each behind its distance from the one before: number, float or string. */
-static bool skip_array(struct input *in, uint64_t count)
-{
-    uint64_t cursor, index;
-    uint8_t kind;
-    if (!read_length(in, &cursor) || (cursor != 0 && !read_length(in, &cursor)))
-        return false;
-    for (; count > 0; count--) {
-        if (!read_length(in, &index) || !input_u8(in, &kind))
-            return false;
-        if (!(kind == 1 || kind == 2 ? input_skip(in, 8) : skip_string(in)))
-            return false;
-    }
-    return true;
-}
-
-static const char *behind_group(const char *form)
-{
-    for (int depth = 0;; form++) {
-        depth += *form == '(' ? 1 : *form == ')' ? -1 : 0;
-        if (depth == 0)
-            return form;
-    }
-}
-
-/* Recursion ends with the parentheses of a form: three levels. */
-static bool skip_form(struct input *in, const char *form)
-{
-    uint64_t count, number;
-    bool right = true;
-    for (; right && *form != '\0' && *form != ')'; form++) {
-        switch (*form) {
-        case 'S':
-            right = skip_string(in);
-            break;
-        case 'L':
-            right = read_length(in, &number);
-            break;
-        case 'D':
-            right = skip_text_score(in);
-            break;
-        case '8':
-            right = input_skip(in, 8);
-            break;
-        case 'E':
-            right = input_skip(in, 16);
-            break;
-        case 'M':
-            right = read_length(in, &number) && skip_module_value(in);
-            break;
-        default: /* '*' */
-            right = read_length(in, &count);
-            if (form[1] == 'A')
-                return right && skip_array(in, count);
-            for (; right && count > 0; count--)
-                right = skip_form(in, form + 2);
-            form = behind_group(form + 1);
-        }
-    }
-    return right;
-}
-
-/* --- the file --------------------------------------------------------------------------------- */
 
 struct rdb_file {
     struct input *in;
@@ -202,7 +35,7 @@ static bool read_string(struct rdb_file *f, struct buf *to)
     buf_reset(&f->scratch);
     buf_append_u8(&f->scratch, RDB_STRING);
     f->in->copy = &f->scratch;
-    const bool right = skip_string(f->in);
+    const bool right = form_skip(f->in, "S");
     f->in->copy = NULL;
     if (!right)
         return false;
@@ -217,17 +50,6 @@ static bool read_string(struct rdb_file *f, struct buf *to)
     return result == RDB_OK || input_fail(f->in, "a string that cannot be unpacked");
 }
 
-/* The lowest version that has the type, so that older servers take what they know. */
-static uint16_t version_for(uint8_t type)
-{
-    return type == RDB_HASH_VALKEY  ? RDB_VERSION_VALKEY
-           : type >= RDB_STREAM_5   ? RDB_VERSION_RELEASED
-           : type == RDB_STREAM_4   ? RDB_VERSION_PRODUCERS
-           : type >= RDB_HASH_TIMED ? RDB_VERSION_TIMED
-           : type > RDB_STREAM_2    ? 11
-                                    : RDB_VERSION;
-}
-
 static const char *foreign_name(uint8_t type)
 {
     const char *name = rdb_type_name(type);
@@ -237,7 +59,7 @@ static const char *foreign_name(uint8_t type)
 static bool read_key(struct rdb_file *f, uint8_t type)
 {
     struct rdb_key *k = &f->key;
-    const bool is_known = type < ARRAY_COUNT(FORMS) && FORMS[type] != NULL &&
+    const bool is_known = form_of(type) != NULL &&
                           (type != RDB_HASH_VALKEY || f->version >= RDB_VERSION_VALKEY);
     if (!read_string(f, &f->name))
         return false;
@@ -247,21 +69,14 @@ static bool read_key(struct rdb_file *f, uint8_t type)
         return input_fail(f->in, "key '%.*s' has a value of type %u: %s",
                           (int)MIN(k->name.size, 64), (const char *)k->name.data, type,
                           foreign_name(type));
-    buf_reset(&f->payload);
-    buf_append_u8(&f->payload, type);
-    f->in->copy = &f->payload;
-    const bool right = skip_form(f->in, FORMS[type]);
-    f->in->copy = NULL;
-    if (!right)
-        return false;
-    const uint16_t version = version_for(type);
-    buf_append_le16(&f->payload, version);
-    buf_append_le64(&f->payload, crc64(buf_bytes(&f->payload)));
-    k->payload = buf_bytes(&f->payload);
-    const bool is_foreign = type == 7;
-    const bool goes_on = is_foreign
-                             ? f->visitor->left_out(f->visitor->context, k, foreign_name(type))
-                             : f->visitor->key(f->visitor->context, k);
+    bool goes_on;
+    if (f->visitor->key == NULL)
+        goes_on = form_skip_value(f->in, form_of(type));
+    else if (type == FORM_MODULE)
+        goes_on = form_skip_value(f->in, form_of(type)) &&
+                  f->visitor->left_out(f->visitor->context, k, foreign_name(type));
+    else
+        goes_on = pieces_read(f->in, k, &f->payload, f->visitor);
     k->expire_ms = 0;
     return goes_on;
 }
@@ -269,7 +84,8 @@ static bool read_key(struct rdb_file *f, uint8_t type)
 static bool read_library(struct rdb_file *f)
 {
     return read_string(f, &f->name) &&
-           f->visitor->library(f->visitor->context, buf_bytes(&f->name));
+           (f->visitor->library == NULL ||
+            f->visitor->library(f->visitor->context, buf_bytes(&f->name)));
 }
 
 static bool read_expiry(struct rdb_file *f, size_t size)
@@ -287,7 +103,7 @@ static bool read_fact(struct rdb_file *f)
     if (!read_string(f, &f->name))
         return false;
     if (f->visitor->stream_db == NULL || !bytes_equal(buf_bytes(&f->name), BYTES("repl-stream-db")))
-        return skip_string(f->in);
+        return form_skip(f->in, "S");
     if (!read_string(f, &f->name))
         return false;
     if (!bytes_to_int64(buf_bytes(&f->name), &db) || db < -1 || db > INT32_MAX)
@@ -300,11 +116,11 @@ static bool skip_slot_import(struct rdb_file *f)
 {
     uint64_t number;
     if (f->version >= RDB_VERSION_VALKEY)
-        return skip_form(f->in, "S*(LL)");
-    if (!read_length(f->in, &number))
+        return form_skip(f->in, "S*(LL)");
+    if (!form_read_length(f->in, &number))
         return false;
     for (; number > 0; number--)
-        if (!input_skip(f->in, 4) || !skip_module_value(f->in))
+        if (!input_skip(f->in, 4) || !form_skip(f->in, "M"))
             return false;
     return true;
 }
@@ -315,7 +131,7 @@ static bool read_opcode(struct rdb_file *f, uint8_t opcode, bool *is_key)
     uint64_t db;
     switch (opcode) {
     case RDB_OPCODE_SELECT:
-        if (!read_length(f->in, &db))
+        if (!form_read_length(f->in, &db))
             return false;
         f->key.db = (uint32_t)db;
         return db <= INT32_MAX || input_fail(f->in, "no database has this number");
@@ -328,15 +144,15 @@ static bool read_opcode(struct rdb_file *f, uint8_t opcode, bool *is_key)
     case RDB_OPCODE_AUX:
         return read_fact(f);
     case RDB_OPCODE_SIZES:
-        return skip_form(f->in, "LL");
+        return form_skip(f->in, "LL");
     case RDB_OPCODE_SLOT_INFO:
-        return skip_form(f->in, "LLL");
+        return form_skip(f->in, "LLL");
     case RDB_OPCODE_IDLE:
-        return skip_form(f->in, "L");
+        return form_skip(f->in, "L");
     case RDB_OPCODE_FREQUENCY:
         return input_skip(f->in, 1);
     case RDB_OPCODE_MODULE_AUX:
-        return skip_form(f->in, "M");
+        return form_skip(f->in, "LM");
     case RDB_OPCODE_SLOT_IMPORT:
         return skip_slot_import(f);
     default:
@@ -358,6 +174,11 @@ static bool read_version(struct rdb_file *f)
     memcpy(digits, text + (is_valkey ? 6 : 5), is_valkey ? 3 : 4);
     f->version = (unsigned)atoi(digits);
     return f->version > 0 || input_fail(f->in, "this is no RDB file");
+}
+
+bool rdb_key_is_due(const struct rdb_key *key)
+{
+    return key->expire_ms != 0 && key->expire_ms <= clock_wall_ms();
 }
 
 bool rdb_is_next(struct input *in)

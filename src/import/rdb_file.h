@@ -1,7 +1,7 @@
 /* rdb_file.h -- a dump.rdb, or what a server sends to a replica, key by key.
  *
- * Values are not decoded: a RESTORE takes the bytes that stand in the file. One value at a time is
- * in memory. */
+ * A RESTORE takes the bytes that stand in the file. One value at a time is in memory, or one piece
+ * of it (rdb_pieces.h). */
 
 #ifndef IMPORT_RDB_FILE_H
 #define IMPORT_RDB_FILE_H
@@ -16,9 +16,17 @@ struct rdb_key {
     uint64_t expire_ms;   /* 0: never */
 };
 
-/* What is met. Each returns false to stop; then why is in the input's error, or the visitor's. */
+bool rdb_key_is_due(const struct rdb_key *key); /* by this machine's clock */
+
+struct piece;
+
+/* What is met. Each returns false to stop; then why is in the input's error, or the visitor's.
+ * Without any function the RDB is only checked. */
 struct rdb_visitor {
     bool (*key)(void *context, const struct rdb_key *key);
+    /* Asked once of a value that proves large, which then comes to piece, or else to key. */
+    bool (*large)(void *context, const struct rdb_key *key, bool *takes_pieces);
+    bool (*piece)(void *context, const struct piece *piece);
     bool (*library)(void *context, struct bytes source);
     /* A value that no other server can read: a module's, or of an unknown type. */
     bool (*left_out)(void *context, const struct rdb_key *key, const char *what);

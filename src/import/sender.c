@@ -13,6 +13,18 @@ static bool send_key(void *context, const struct rdb_key *key)
     return target_restore(s->target, key);
 }
 
+static bool begin_large(void *context, const struct rdb_key *key, bool *takes_pieces)
+{
+    return target_begin_large(((const struct sender *)context)->target, key, takes_pieces);
+}
+
+static bool send_piece(void *context, const struct piece *piece)
+{
+    const struct sender *s = context;
+    progress_show(s->progress, target_done(s->target), s->in->position);
+    return target_piece(s->target, piece);
+}
+
 static bool send_library(void *context, struct bytes source)
 {
     return target_library(((const struct sender *)context)->target, source);
@@ -26,8 +38,9 @@ static bool send_left_out(void *context, const struct rdb_key *key, const char *
 
 struct rdb_visitor sender_visitor(struct sender *sender)
 {
-    return (struct rdb_visitor){
-        .key = send_key, .library = send_library, .left_out = send_left_out, .context = sender};
+    return (struct rdb_visitor){.key = send_key, .large = begin_large, .piece = send_piece,
+                                .library = send_library, .left_out = send_left_out,
+                                .context = sender};
 }
 
 /* FUNCTION LOAD of a library that may be there, from an earlier run. */

@@ -16,25 +16,6 @@ struct files {
     bool has_commands;
 };
 
-static bool pass_key(void *context, const struct rdb_key *key)
-{
-    (void)context;
-    return key != NULL;
-}
-
-static bool pass_library(void *context, struct bytes source)
-{
-    (void)context;
-    (void)source;
-    return true;
-}
-
-static bool pass_left_out(void *context, const struct rdb_key *key, const char *what)
-{
-    (void)what;
-    return pass_key(context, key);
-}
-
 /* redis-cli --rdb - cannot take back the mark that ends a transfer without a disk. */
 static void skip_end_mark(struct input *in)
 {
@@ -80,8 +61,7 @@ static bool read_file(struct files *f, size_t i, struct target *target, struct p
                       struct error *e)
 {
     struct input in;
-    const struct rdb_visitor look = {
-        .key = pass_key, .library = pass_library, .left_out = pass_left_out};
+    const struct rdb_visitor look = {0};
     struct sender sender = {target, p, &in};
     const struct rdb_visitor send = sender_visitor(&sender);
     bool right = file_list_open(&f->list, i, &in);

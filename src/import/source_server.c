@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "command/rdb.h"
 #include "import/psync.h"
+#include "import/rdb_pieces.h"
 #include "import/source.h"
 
 #define ACK_US 1000000
@@ -180,7 +181,9 @@ static bool take_key(struct replica *r, uint32_t db, const redisReply *name, uin
                                     .payload = bytes_of(payload->str, payload->len),
                                     .expire_ms =
                                         ttl->integer >= 0 ? now_ms + (uint64_t)ttl->integer : 0};
-        right = target_restore(r->target, &key);
+        struct sender sender = {r->target, r->progress, &r->in};
+        const struct rdb_visitor visitor = sender_visitor(&sender);
+        right = pieces_of_dump(&key, &visitor);
     }
     freeReplyObject(payload);
     freeReplyObject(ttl);

@@ -7,13 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/panic.h"
 #include "base/siphash.h"
-#include "command/rdb_parts.h"
 #include "import/digest.h"
+#include "import/large.h"
+#include "import/patience.h"
+#include "import/tally.h"
 
 /* Keys go over several connections: while a node makes the requests of one durable, which are as
  * many as it takes from one, the others' are on their way. */
@@ -22,11 +23,7 @@
 #define LANE_BYTES ((size_t)8 << 20)
 #define WINDOW 4096 /* requests of a connection without a reply */
 #define WINDOW_BYTES ((size_t)32 << 20)
-#define SOURCE_DATABASES_MAX 65536
 #define SAMPLE 64            /* one key of so many is compared */
-#define NAMES_TOLD 10        /* of keys that differ, by kind */
-#define PATIENCE_US 60000000 /* from the first failure on, without one reply that helps */
-#define PAUSE_US 200000
 #define SIGN_US 10000000 /* well within the node's pause of expiry (IMPORT_PAUSE_MS) */
 
 enum sent { SENT_SELECT, SENT_RESTORE, SENT_DUMP, SENT_COMMAND };
@@ -34,15 +31,11 @@ enum sent { SENT_SELECT, SENT_RESTORE, SENT_DUMP, SENT_COMMAND };
 /* A request that waits for its reply. */
 struct request {
     enum sent sent;
-    uint32_t db;
-    uint8_t type;
+    struct rdb_key key; /* name and payload are one piece of memory, owned */
     bool again;     /* it may have been executed already */
     bool was_there; /* DUMP: the key was there before us */
-    uint64_t expire_ms;
     uint64_t pauses;   /* of the target, when it was sent */
     size_t size;       /* as it was sent */
-    struct bytes name; /* one piece of memory with the payload, owned */
-    struct bytes payload;
 };
 
 /* One connection. */
@@ -63,10 +56,11 @@ struct target {
     uint64_t sign_us;  /* when target_keep_replaying() last wrote */
     struct buf request;
     uint64_t bulk_max; /* bytes of an argument that it takes */
-    struct db_counts *dbs;
-    uint32_t db_count;
-    uint64_t done, libraries, libraries_differ, commands, compared, differ, not_compared, told;
-    uint64_t fails_since_us; /* 0: the last reply helped */
+    struct link link; /* for what is waited for, while the lanes rest */
+    struct large large;
+    struct tally tally;
+    uint64_t done;
+    struct patience patience;
     uint64_t pauses;
     struct error error;
 };
@@ -77,25 +71,6 @@ static bool give_up(struct target *t, const char *what, const char *why)
         (void)!fail(&t->error, STATUS_IO, "%s:%d: %s: %s", t->o.address.host, t->o.address.port,
                     what, why);
     return false;
-}
-
-static struct db_counts *counts_of(struct target *t, uint32_t db)
-{
-    if (db >= t->db_count) {
-        t->dbs = xrealloc(t->dbs, (db + 1) * sizeof(*t->dbs));
-        memset(t->dbs + t->db_count, 0, (db + 1 - t->db_count) * sizeof(*t->dbs));
-        t->db_count = db + 1;
-    }
-    return &t->dbs[db];
-}
-
-static void tell(struct target *t, const struct request *r, const char *what)
-{
-    if (++t->told <= NAMES_TOLD)
-        fprintf(stderr, "db %u, key '%.*s': %s\n", r->db, (int)MIN(r->name.size, 100),
-                (const char *)r->name.data, what);
-    else if (t->told == NAMES_TOLD + 1)
-        fprintf(stderr, "more keys differ; they are counted, not named\n");
 }
 
 /* --- requests --------------------------------------------------------------------------------- */
@@ -143,18 +118,18 @@ static bool select_db(struct target *t, uint32_t db)
     add_number(t, db);
     t->lane->has_selected = true;
     t->lane->selected = db;
-    return put(t, &(struct request){.sent = SENT_SELECT, .db = db}, buf_bytes(&t->request));
+    return put(t, &(struct request){.sent = SENT_SELECT}, buf_bytes(&t->request));
 }
 
 static bool send_restore(struct target *t, const struct request *r)
 {
-    if (!select_db(t, r->db))
+    if (!select_db(t, r->key.db))
         return false;
     begin(t, t->o.replace ? 6 : 5);
     add(t, BYTES("RESTORE"));
-    add(t, r->name);
-    add_number(t, r->expire_ms);
-    add(t, r->payload);
+    add(t, r->key.name);
+    add_number(t, r->key.expire_ms);
+    add(t, r->key.payload);
     add(t, BYTES("ABSTTL"));
     if (t->o.replace)
         add(t, BYTES("REPLACE"));
@@ -163,118 +138,60 @@ static bool send_restore(struct target *t, const struct request *r)
 
 static bool send_dump(struct target *t, const struct request *r)
 {
-    if (!select_db(t, r->db))
+    if (!select_db(t, r->key.db))
         return false;
     begin(t, 2);
     add(t, BYTES("DUMP"));
-    add(t, r->name);
+    add(t, r->key.name);
     return put(t, r, buf_bytes(&t->request));
 }
 
 /* --- replies ---------------------------------------------------------------------------------- */
 
-static size_t type_place(uint8_t rdb_type)
-{
-    switch (rdb_type) {
-    case RDB_STRING:
-        return 0;
-    case RDB_ARRAY:
-        return 6;
-    case RDB_LIST:
-    case RDB_LIST_ZIPLIST:
-    case RDB_LIST_QUICKLIST:
-    case RDB_LIST_QUICKLIST_2:
-        return 1;
-    case RDB_SET:
-    case RDB_SET_INTSET:
-    case RDB_SET_LISTPACK:
-        return 2;
-    case RDB_ZSET:
-    case RDB_ZSET_2:
-    case RDB_ZSET_ZIPLIST:
-    case RDB_ZSET_LISTPACK:
-        return 3;
-    case RDB_STREAM:
-    case RDB_STREAM_2:
-    case RDB_STREAM_3:
-    case RDB_STREAM_4:
-    case RDB_STREAM_5:
-        return 5;
-    default:
-        return 4;
-    }
-}
-
 static void forget(struct request *r)
 {
-    free((void *)r->name.data);
-    r->name = r->payload = BYTES_NONE;
+    free((void *)r->key.name.data);
+    r->key.name = r->key.payload = BYTES_NONE;
 }
 
-static bool starts_with(const redisReply *reply, const char *word)
-{
-    return strncmp(reply->str, word, strlen(word)) == 0;
-}
-
-/* What another try may mend: no majority, a leader that changes, a node that starts. */
-static bool may_help_again(const redisReply *reply)
-{
-    return starts_with(reply, "CLUSTERDOWN") || starts_with(reply, "UNCERTAIN") ||
-           starts_with(reply, "LOADING") || starts_with(reply, "MISCONF") ||
-           starts_with(reply, "BUSY ") || starts_with(reply, "TRYAGAIN");
-}
-
-static bool is_in_sample(const struct target *t, const struct request *r)
+static bool is_in_sample(const struct target *t, struct bytes name)
 {
     static const uint8_t key[SIPHASH_KEY_SIZE] = "some of the keys";
     return t->o.verify == VERIFY_ALL ||
-           (t->o.verify == VERIFY_SAMPLE && siphash(key, r->name) % SAMPLE == 0);
+           (t->o.verify == VERIFY_SAMPLE && siphash(key, name) % SAMPLE == 0);
 }
 
 static void on_dump(struct target *t, struct request *r, const redisReply *reply)
 {
-    struct db_counts *counts = counts_of(t, r->db);
     uint64_t want = 0, got = 1;
     const bool is_there = reply->type == REDIS_REPLY_STRING;
     if (reply->type == REDIS_REPLY_ERROR) {
-        char text[256];
-        snprintf(text, sizeof(text), "%s cannot be compared: %s",
-                 r->was_there ? "was there, stays, and" : "is restored, but", reply->str);
-        t->not_compared++;
-        tell(t, r, text);
+        tally_not_compared(&t->tally, &r->key, r->was_there, reply->str);
         return;
     }
-    if (!is_there && r->expire_ms != 0 && r->expire_ms <= clock_wall_ms())
+    if (!is_there && rdb_key_is_due(&r->key))
         return;
-    const bool same = is_there && payload_digest(r->payload, &want) &&
+    const bool same = is_there && payload_digest(r->key.payload, &want) &&
                       payload_digest(bytes_of(reply->str, reply->len), &got) && want == got;
-    if (r->was_there && r->again && same)
-        counts->restored[type_place(r->type)]++;
-    else if (r->was_there)
-        ++*(same ? &counts->there_equal : &counts->there_other);
-    t->compared++;
-    t->differ += !same;
-    if (!same)
-        tell(t, r,
-             r->was_there ? "was there with another value, which stays"
-             : !is_there  ? "is not there"
-                          : "has another value than in the source");
+    const bool is_ours = r->was_there && r->again && same;
+    if (is_ours)
+        tally_restored(&t->tally, &r->key);
+    tally_compared(&t->tally, &r->key, r->was_there && !is_ours,
+                   same ? FOUND_SAME : is_there ? FOUND_OTHER : FOUND_NONE);
 }
 
 /* True: r goes on to be compared, and keeps its memory. */
 static bool on_restore(struct target *t, struct request *r, const redisReply *reply)
 {
-    struct db_counts *counts = counts_of(t, r->db);
     if (reply->type != REDIS_REPLY_ERROR) {
-        counts->restored[type_place(r->type)]++;
-        return is_in_sample(t, r);
+        tally_restored(&t->tally, &r->key);
+        return is_in_sample(t, r->key.name);
     }
-    if (starts_with(reply, "BUSYKEY")) {
+    if (reply_is_error(reply, "BUSYKEY")) {
         r->was_there = true;
         return true;
     }
-    counts->refused++;
-    tell(t, r, reply->str);
+    tally_refused(&t->tally, &r->key, reply->str);
     return false;
 }
 
@@ -291,43 +208,18 @@ static bool on_other(struct target *t, const struct request *r, const redisReply
 {
     if ((reply = error_in(reply)) == NULL)
         return true;
-    if (starts_with(reply, "ERR EXEC without MULTI")) /* Redis 6.2 writes such, and reads them */
+    if (reply_is_error(reply, "ERR EXEC without MULTI")) /* Redis 6.2 writes such, and reads them */
         return true;
     if (r->sent == SENT_SELECT)
         return give_up(t, "the source has more databases (raise 'databases')", reply->str);
     return give_up(t, "a command or library of the source is refused", reply->str);
 }
 
-/* After a failure: whether another try is in time. */
-static bool has_patience(struct target *t)
-{
-    if (t->fails_since_us == 0)
-        t->fails_since_us = clock_boot_us();
-    return clock_boot_us() - t->fails_since_us < PATIENCE_US;
-}
-
-static bool become_import_source(redisContext *c, struct error *e)
-{
-    redisReply *reply = redisCommand(c, "CLIENT IMPORT-SOURCE ON");
-    const bool is_one = reply != NULL && reply->type == REDIS_REPLY_STATUS;
-    if (!is_one)
-        (void)!fail(e, STATUS_IO, "%s", address_why_not(c, reply));
-    freeReplyObject(reply);
-    return is_one;
-}
-
 /* Of the present lane; false: the node did not come back. */
 static bool connect_lane(struct target *t, struct error *e)
 {
-    do {
-        t->lane->c = address_connect(&t->o.address, e);
-        if (t->lane->c != NULL && (!t->replays || become_import_source(t->lane->c, e)))
-            return true;
-        redisFree(t->lane->c);
-        t->lane->c = NULL;
-        usleep(PAUSE_US);
-    } while (has_patience(t));
-    return false;
+    t->lane->c = patience_connect(&t->patience, &t->o.address, t->replays, e);
+    return t->lane->c != NULL;
 }
 
 /* All that waits goes again, over a new connection: what may have been executed is then there. */
@@ -343,10 +235,10 @@ static bool reconnect(struct target *t)
     t->lane->has_selected = false;
     redisFree(t->lane->c);
     t->lane->c = NULL;
-    usleep(PAUSE_US);
+    patience_pause();
     struct error e = {0};
-    bool right =
-        (has_patience(t) && connect_lane(t, &e)) || give_up(t, "the connection is lost", why);
+    bool right = (patience_lasts(&t->patience) && connect_lane(t, &e)) ||
+                 give_up(t, "the connection is lost", why);
     for (size_t i = 0; i < count; i++) {
         struct request *r = &waiting[i];
         r->again = true;
@@ -366,15 +258,15 @@ static bool reconnect(struct target *t)
 
 static bool try_again(struct target *t, struct request *r, const redisReply *reply)
 {
-    if (!has_patience(t)) {
+    if (!patience_lasts(&t->patience)) {
         forget(r);
         return give_up(t, "it does not take keys", reply->str);
     }
     if (r->pauses == t->pauses) { /* one pause serves all that were under way with it */
-        usleep(PAUSE_US);
+        patience_pause();
         t->pauses++;
     }
-    r->again = r->again || starts_with(reply, "UNCERTAIN");
+    r->again = r->again || reply_is_error(reply, "UNCERTAIN");
     return r->sent == SENT_RESTORE ? send_restore(t, r) : send_dump(t, r);
 }
 
@@ -389,9 +281,9 @@ static bool take_reply(struct target *t)
     t->lane->bytes -= r.size;
     bool right = true;
     const bool is_key = r.sent == SENT_RESTORE || r.sent == SENT_DUMP;
-    const bool fails = is_key && reply->type == REDIS_REPLY_ERROR && may_help_again(reply);
+    const bool fails = is_key && patience_helps(reply);
     if (!fails && r.sent != SENT_SELECT)
-        t->fails_since_us = 0;
+        patience_renew(&t->patience);
     if (fails) {
         right = try_again(t, &r, reply);
     } else if (r.sent == SENT_RESTORE) {
@@ -452,42 +344,47 @@ static bool make_room_for_key(struct target *t)
     return (t->lane->count < LANE_REQUESTS && t->lane->bytes < LANE_BYTES) || next_lane(t);
 }
 
-/* It would end the connection. */
-static bool refuse_large(struct target *t, const struct rdb_key *key)
-{
-    const struct request r = {.db = key->db, .name = key->name};
-    char text[160];
-    snprintf(text, sizeof(text),
-             "takes %zu bytes, more than proto-max-bulk-len of the target: CONFIG SET it there, "
-             "and apply-bytes-max, then run this again",
-             key->payload.size);
-    counts_of(t, key->db)->refused++;
-    tell(t, &r, text);
-    return true;
-}
-
 bool target_restore(struct target *t, const struct rdb_key *key)
 {
     if (key->db >= SOURCE_DATABASES_MAX)
         return give_up(t, "the source has more databases", "at most 65536 are copied");
-    if (!t->replays && key->expire_ms != 0 && key->expire_ms <= clock_wall_ms()) {
-        counts_of(t, key->db)->expired++;
+    if (!t->replays && rdb_key_is_due(key)) {
+        tally_expired(&t->tally, key);
         return true;
     }
-    if (key->payload.size > t->bulk_max)
-        return refuse_large(t, key);
+    if (key->payload.size > t->bulk_max) { /* it would end the connection */
+        tally_too_large(&t->tally, key);
+        return true;
+    }
     if (!make_room_for_key(t))
         return false;
     char *memory = xmalloc(key->name.size + key->payload.size + 1);
     memcpy(memory, bytes_data(key->name), key->name.size);
     memcpy(memory + key->name.size, key->payload.data, key->payload.size);
-    const struct request r = {.sent = SENT_RESTORE,
-                              .db = key->db,
-                              .type = key->type,
-                              .expire_ms = key->expire_ms,
-                              .name = bytes_of(memory, key->name.size),
-                              .payload = bytes_of(memory + key->name.size, key->payload.size)};
+    struct request r = {.sent = SENT_RESTORE, .key = *key};
+    r.key.name.data = memory;
+    r.key.payload.data = memory + key->name.size;
     return send_restore(t, &r);
+}
+
+bool target_begin_large(struct target *t, const struct rdb_key *key, bool *takes_pieces)
+{
+    const struct large_options o = {.link = &t->link, .tally = &t->tally,
+                                    .replace = t->o.replace, .replays = t->replays,
+                                    .verifies = is_in_sample(t, key->name),
+                                    .bulk_max = t->bulk_max};
+    *takes_pieces = false;
+    if (key->db >= SOURCE_DATABASES_MAX) /* target_restore() says so */
+        return true;
+    link_aim(&t->link, &t->o.address, t->replays, key->db);
+    return target_finish(t) && (large_begin(&t->large, &o, key, takes_pieces) ||
+                                give_up(t, "a large value", t->link.error.text));
+}
+
+bool target_piece(struct target *t, const struct piece *piece)
+{
+    t->done += piece->is_last;
+    return large_piece(&t->large, piece) || give_up(t, "a large value", t->link.error.text);
 }
 
 /* Whether a library with this very source is there. */
@@ -523,9 +420,9 @@ bool target_library(struct target *t, struct bytes source)
     if (right && is_there && !has_library(t, source)) {
         fprintf(stderr, "%s, with other functions, and stays (--replace allows that)\n",
                 reply->str);
-        t->libraries_differ++;
+        t->tally.libraries_differ++;
     }
-    t->libraries += right;
+    t->tally.libraries += right;
     freeReplyObject(reply);
     return right;
 }
@@ -533,7 +430,7 @@ bool target_library(struct target *t, struct bytes source)
 void target_lacks_libraries(struct target *t, const char *why)
 {
     fprintf(stderr, "libraries of functions, if the source has any, are left out: %s\n", why);
-    t->libraries_differ++;
+    t->tally.libraries_differ++;
 }
 
 /* Bytes of the largest argument of a whole request in RESP. */
@@ -597,17 +494,13 @@ bool target_command(struct target *t, struct bytes request, bool selects)
     if (!make_room(t, WINDOW_LEFT, WINDOW_BYTES))
         return false;
     t->lane->has_selected = t->lane->has_selected && !selects;
-    t->commands++;
+    t->tally.commands++;
     return put(t, &(struct request){.sent = SENT_COMMAND}, request);
 }
 
 void target_left_out(struct target *t, const struct rdb_key *key, const char *what)
 {
-    const struct request r = {.db = key->db, .name = key->name};
-    char text[160];
-    snprintf(text, sizeof(text), "left out: %s", what);
-    counts_of(t, MIN(key->db, SOURCE_DATABASES_MAX - 1))->left_out++;
-    tell(t, &r, text);
+    tally_left_out(&t->tally, key, what);
 }
 
 bool target_finish(struct target *t)
@@ -688,7 +581,9 @@ void target_free(struct target *t)
             redisFree(lane->c);
     }
     buf_clear(&t->request);
-    free(t->dbs);
+    link_clear(&t->link);
+    large_clear(&t->large);
+    tally_clear(&t->tally);
     free(t);
 }
 
@@ -704,7 +599,7 @@ bool target_replaces(const struct target *t)
 
 bool target_has_replayed(const struct target *t)
 {
-    return t->commands > 0;
+    return t->tally.commands > 0;
 }
 
 uint64_t target_done(const struct target *t)
@@ -712,55 +607,7 @@ uint64_t target_done(const struct target *t)
     return t->done;
 }
 
-static void report_db(uint32_t db, const struct db_counts *c, uint64_t restored)
-{
-    static const char *const types[IMPORT_TYPES] = {"strings",     "lists",  "sets",
-                                                    "sorted sets", "hashes", "streams",
-                                                    "arrays"};
-    const struct {
-        uint64_t count;
-        const char *what;
-    } others[] = {{c->there_equal, "were there with the same value"},
-                  {c->there_other, "were there with another value and stayed"},
-                  {c->expired, "expired"},
-                  {c->refused, "refused"},
-                  {c->left_out, "left out"}};
-    printf("db %u: %" PRIu64 " keys restored", db, restored);
-    const char *between = " (";
-    for (size_t i = 0; i < IMPORT_TYPES; i++) {
-        if (c->restored[i] == 0)
-            continue;
-        printf("%s%" PRIu64 " %s", between, c->restored[i], types[i]);
-        between = ", ";
-    }
-    printf("%s", restored > 0 ? ")" : "");
-    for (size_t i = 0; i < ARRAY_COUNT(others); i++)
-        if (others[i].count > 0)
-            printf("; %" PRIu64 " %s", others[i].count, others[i].what);
-    printf("\n");
-}
-
 bool target_report(const struct target *t)
 {
-    bool all_well = t->differ == 0 && t->not_compared == 0 && t->libraries_differ == 0;
-    for (uint32_t db = 0; db < t->db_count; db++) {
-        const struct db_counts *c = &t->dbs[db];
-        uint64_t restored = 0;
-        for (size_t i = 0; i < IMPORT_TYPES; i++)
-            restored += c->restored[i];
-        const uint64_t others = c->there_equal + c->there_other + c->expired;
-        if (restored + others + c->refused + c->left_out > 0)
-            report_db(db, c, restored);
-        all_well = all_well && c->refused == 0 && c->left_out == 0 && c->there_other == 0;
-    }
-    if (t->libraries > 0)
-        printf("libraries of functions: %" PRIu64 ", %" PRIu64 " differ\n", t->libraries,
-               t->libraries_differ);
-    if (t->commands > 0)
-        printf("commands of a log: %" PRIu64 "\n", t->commands);
-    printf("compared with the source: %" PRIu64 " values, %" PRIu64 " differ\n", t->compared,
-           t->differ);
-    if (t->not_compared > 0)
-        printf("could not be compared: %" PRIu64 " values\n", t->not_compared);
-    return all_well;
+    return tally_report(&t->tally);
 }

@@ -11,24 +11,12 @@
 #include "import/rdb_file.h"
 #include "import/server_info.h"
 
-#define IMPORT_TYPES 7 /* string, list, set, zset, hash, stream, array */
-
 enum verify { VERIFY_NONE, VERIFY_SAMPLE, VERIFY_ALL };
 
 struct target_options {
     struct address address;
     bool replace;
     enum verify verify;
-};
-
-/* Of one database. */
-struct db_counts {
-    uint64_t restored[IMPORT_TYPES];
-    uint64_t there_equal; /* before we came, with the same value */
-    uint64_t there_other; /* kept as they were */
-    uint64_t expired;     /* on the way */
-    uint64_t refused;
-    uint64_t left_out; /* types that AvowDB does not have */
 };
 
 struct target;
@@ -43,6 +31,9 @@ bool target_is_empty(struct target *t, bool *is_empty);
 
 /* Each may wait for earlier replies. False: error says why, nothing more can be done. */
 bool target_restore(struct target *t, const struct rdb_key *key);
+/* As large and piece of an rdb_visitor. */
+bool target_begin_large(struct target *t, const struct rdb_key *key, bool *takes_pieces);
+bool target_piece(struct target *t, const struct piece *piece);
 bool target_library(struct target *t, struct bytes source);
 /* The source does not tell which it has. */
 void target_lacks_libraries(struct target *t, const char *why);

@@ -69,11 +69,12 @@ static void start(struct server *s)
     if (c == NULL)
         return;
     c->is_follower = true;
-    resp_array(&told, CHILD_TLS_WORDS + 3);
+    resp_array(&told, CHILD_TLS_WORDS + 4);
     child_tell_tls(s, &told);
     child_tell(&told, s->shared_id);
     child_tell(&told, s->config.dir);
     resp_bulk(&told, bytes_from_uint64((uint64_t)s->config.disk_reserve, digits));
+    resp_bulk(&told, bytes_from_uint64(s->status.level, digits));
     conn_push(c, buf_bytes(&told));
     buf_clear(&told);
     log_info("follow", "a reader of the source was started", "source=%s:%u pid=%d", source->host,
