@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
+#include "command/patch.h"
 #include "command/rdb.h"
 #include "command/settings.h"
 #include "keyspace/expire.h"
@@ -189,8 +190,9 @@ void tell_expired(struct exec *x)
     while (keyspace_take_expired(x->keyspace, &db, &name, &what)) {
         const bool is_key = what == EXPIRED_KEY;
         const struct key_change change = {is_key ? EVENT_EXPIRED : EVENT_HASH,
-                                          is_key ? "expired" : "hexpired", db, buf_bytes(&name)};
-        const struct key_change gone = {EVENT_GENERIC, "del", db, buf_bytes(&name)};
+                                          is_key ? "expired" : "hexpired", db, buf_bytes(&name),
+                                          NULL};
+        const struct key_change gone = {EVENT_GENERIC, "del", db, buf_bytes(&name), NULL};
         x->host->changed(x->host_context, x, &change);
         if (what == EXPIRED_LAST_FIELDS)
             x->host->changed(x->host_context, x, &gone);
@@ -199,12 +201,23 @@ void tell_expired(struct exec *x)
     buf_clear(&name);
 }
 
+static void tell_change(struct exec *x, const struct key_change *change)
+{
+    tell_expired(x); /* happened before */
+    x->host->changed(x->host_context, x, change);
+}
+
 void key_event(struct exec *x, enum event_class event_class, const char *event, uint32_t db,
                struct bytes key)
 {
-    tell_expired(x); /* happened before */
-    const struct key_change change = {event_class, event, db, key};
-    x->host->changed(x->host_context, x, &change);
+    tell_change(x, &(struct key_change){event_class, event, db, key, NULL});
+}
+
+void changed_too(struct exec *x, const struct object *o, enum event_class event_class,
+                 const char *event)
+{
+    const struct bytes nothing = BYTES_NONE;
+    tell_change(x, &(struct key_change){event_class, event, x->db, o->name, &nothing});
 }
 
 static bool is_empty_collection(const struct object *o)
@@ -218,11 +231,16 @@ void changed(struct exec *x, struct object *o, enum event_class event_class, con
     const struct bytes name = o->name;
     const bool is_new = !o->existed && o->type != TYPE_NONE;
     const bool is_gone = is_empty_collection(o);
+    if (patch_is_wanted(x, o))
+        patch_finish(x, o, event);
     if (o->type != TYPE_NONE)
         object_save(o);
     if (is_new && !is_gone)
         key_event(x, EVENT_NEW, "new", x->db, name);
-    key_event(x, event_class, event, x->db, name);
+    const struct bytes patch = buf_bytes(&o->patch);
+    tell_change(x, &(struct key_change){event_class, event, x->db, name,
+                                        patch.size > 0 ? &patch : NULL});
+    patch_drop(o);
     if (is_gone)
         key_event(x, EVENT_GENERIC, "del", x->db, name);
 }

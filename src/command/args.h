@@ -63,6 +63,9 @@ void changed(struct exec *x, struct object *o, enum event_class event_class, con
 /* Tells the host of an event of a key without saving anything. */
 void key_event(struct exec *x, enum event_class event_class, const char *event, uint32_t db,
                struct bytes key);
+/* One more event of what changed() has just told. */
+void changed_too(struct exec *x, const struct object *o, enum event_class event_class,
+                 const char *event);
 
 /* For a collection that loses all its elements: deletes it as the one row it is, however large, and
  * tells the host event and "del". */

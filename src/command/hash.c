@@ -4,6 +4,7 @@
 
 #include "command/decimal.h"
 #include "command/elements.h"
+#include "command/patch.h"
 #include "command/settings.h"
 #include "command/table.h"
 
@@ -143,6 +144,7 @@ static void hincrbyfloat(struct exec *x)
         break;
     case DECIMAL_OK:
         hash_put(x, &hash, x->args[2], sum);
+        patch_add(x, &hash, "HSET %k %b %b", x->args[2], sum);
         changed(x, &hash, EVENT_HASH, "hincrbyfloat");
         reply_bulk(x, sum);
         break;

@@ -15,6 +15,7 @@ struct key_change {
     const char *name;
     uint32_t db;
     struct bytes key;
+    const struct bytes *patch; /* all that is new since the key was last told (patch.h); or NULL */
 };
 
 /* What commands ask of whoever runs them. Called on every node, in apply order, for writes. */

@@ -2,6 +2,7 @@
 
 #include "command/block.h"
 #include "command/list.h"
+#include "command/patch.h"
 #include "command/room.h"
 #include "command/table.h"
 
@@ -9,14 +10,22 @@
 
 /* --- one element ------------------------------------------------------------------------------ */
 
+static void push_moved(struct exec *x, struct object *list, enum list_end to, struct bytes value)
+{
+    list_push(x, list, to, value);
+    patch_add(x, list, to == LIST_LEFT ? "LPUSH %k %b" : "RPUSH %k %b", value);
+}
+
 /* Within one list. */
 static void rotate(struct exec *x, struct object *list, enum list_end from, enum list_end to)
 {
     const struct bytes value = arena_copy(x->arena, list_peek(list, from));
     list_drop(list, from);
     list_push(x, list, to, value);
+    patch_add(x, list, "LMOVE %k %k %b %b", from == LIST_LEFT ? BYTES("LEFT") : BYTES("RIGHT"),
+              to == LIST_LEFT ? BYTES("LEFT") : BYTES("RIGHT"));
     changed(x, list, EVENT_LIST, list_push_events[to]);
-    key_event(x, EVENT_LIST, list_pop_events[from], x->db, list->name);
+    changed_too(x, list, EVENT_LIST, list_pop_events[from]);
     reply_bulk(x, value);
 }
 
@@ -27,7 +36,7 @@ static void move_to(struct exec *x, struct object *source, enum list_end from, e
     if (!open_write(x, 2, TYPE_LIST, ENCODING_QUICKLIST, &target))
         return;
     const struct bytes value = arena_copy(x->arena, list_peek(source, from));
-    list_push(x, &target, to, value);
+    push_moved(x, &target, to, value);
     changed(x, &target, EVENT_LIST, list_push_events[to]);
     list_drop(source, from);
     changed(x, source, EVENT_LIST, list_pop_events[from]);
@@ -145,7 +154,7 @@ static void push_block(struct exec *x, struct object *target, const struct list_
                        const struct bytes *block, uint64_t count)
 {
     for (uint64_t i = 0; i < count; i++)
-        list_push(x, target, m->to, block[m->to == LIST_LEFT ? count - 1 - i : i]);
+        push_moved(x, target, m->to, block[m->to == LIST_LEFT ? count - 1 - i : i]);
 }
 
 static void reply_block(struct exec *x, const struct bytes *block, uint64_t count)
@@ -166,6 +175,7 @@ static void move_block(struct exec *x, struct object *source, const struct list_
     if (bytes_equal(x->args[1], x->args[2])) {
         block = take_block(x, source, m, count);
         push_block(x, source, m, block, count);
+        patch_drop(source);
         key_event(x, EVENT_LIST, list_pop_events[m->from], x->db, source->name);
         changed(x, source, EVENT_LIST, list_push_events[m->to]);
         reply_block(x, block, count);

@@ -4,6 +4,7 @@
 #include "command/elements.h"
 #include "command/list.h"
 #include "command/long_read.h"
+#include "command/patch.h"
 #include "command/room.h"
 #include "command/settings.h"
 #include "command/table.h"
@@ -146,8 +147,10 @@ static void lrem(struct exec *x)
         may_write = may_write_rows(x, count_equal(&list, x->args[3], limit));
     if (may_write && object_count(&list) > 0)
         count = erase_equal(x, &list, x->args[3], limit, direction_of(number));
-    if (count > 0)
+    if (count > 0) {
+        patch_add(x, &list, "LREM %k %d %b", (number < 0 ? -1 : 1) * (int64_t)count, x->args[3]);
         changed(x, &list, EVENT_LIST, "lrem");
+    }
     object_close(&list);
     if (may_write)
         reply_int64(x, (int64_t)count);

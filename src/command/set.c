@@ -5,6 +5,7 @@
 #include "base/panic.h"
 #include "command/distinct.h"
 #include "command/elements.h"
+#include "command/patch.h"
 #include "command/room.h"
 #include "command/settings.h"
 #include "command/sources.h"
@@ -93,9 +94,11 @@ static void smove(struct exec *x)
     const bool is_there = has_member(&from, x->args[3]);
     if (is_there && !bytes_equal(x->args[1], x->args[2])) {
         object_del(&from, SPACE_MEMBER, x->args[3]);
+        patch_add(x, &from, "SREM %k %b", x->args[3]);
         changed(x, &from, EVENT_SET, "srem");
         if (to.type == TYPE_NONE)
             object_create(&to, TYPE_SET, ENCODING_INTSET);
+        patch_add(x, &to, "SADD %k %b", x->args[3]);
         if (add_member(x, &to, x->args[3])) /* else whoever watches it may go on, as in Redis */
             changed(x, &to, EVENT_SET, "sadd");
     }
@@ -149,6 +152,7 @@ static void srandmember(struct exec *x)
 static void pop_member(struct exec *x, struct object *set, struct bytes member, struct bytes value)
 {
     give_subkey(x, set, member, value);
+    patch_add(x, set, "SREM %k %b", member);
     const bool was_there = object_del(set, SPACE_MEMBER, member);
     CHECK(was_there);
 }

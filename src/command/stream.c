@@ -1,6 +1,7 @@
 /* stream.c -- streams: adding, trimming, deleting, ranges. */
 
 #include "command/acl_user.h"
+#include "command/patch.h"
 #include "command/settings.h"
 #include "command/stream_probe.h"
 #include "command/stream_producers.h"
@@ -257,6 +258,15 @@ static void remember(struct exec *x, struct stream *s, const struct produced *d)
     producers_put(s, &p);
 }
 
+/* Of a replica's stream the nodes may end elsewhere, so "~" is not passed on. */
+static void patch_trim(const struct exec *x, struct stream *s, const struct add *a)
+{
+    if (a->refs == REFS_UNSAID || a->refs == REFS_KEPT)
+        patch_add(x, &s->object, "XTRIM %k MAXLEN %d", (int64_t)object_count(&s->object));
+    else
+        patch_drop(&s->object);
+}
+
 static void add_entry(struct exec *x, struct stream *s, const struct add *a)
 {
     struct stream_id id;
@@ -284,9 +294,14 @@ static void add_entry(struct exec *x, struct stream *s, const struct add *a)
         remember(x, s, &d);
     }
     const bool trimmed = trim(x, s, a) > 0;
+    patch_add(x, &s->object, "XADD %k %i %*", id, a->id_at + 1);
+    if (trimmed)
+        patch_trim(x, s, a);
+    if (a->producer_at > 0)
+        patch_drop(&s->object);
     stream_changed(x, s, "xadd");
     if (trimmed)
-        key_event(x, EVENT_STREAM, "xtrim", x->db, s->object.name);
+        changed_too(x, &s->object, EVENT_STREAM, "xtrim");
     reply_stream_id(x, id);
 }
 
@@ -334,8 +349,10 @@ static void xtrim(struct exec *x)
         return;
     if (may_write_rows(x, trim_rows(&s, &a))) {
         const uint64_t deleted = s.object.type != TYPE_NONE ? trim(x, &s, &a) : 0;
-        if (deleted > 0)
+        if (deleted > 0) {
+            patch_trim(x, &s, &a);
             stream_changed(x, &s, "xtrim");
+        }
         reply_int64(x, (int64_t)deleted);
     }
     object_close(&s.object);

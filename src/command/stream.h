@@ -45,6 +45,7 @@ bool stream_id_next(struct stream_id *id); /* false: there is none */
 bool stream_id_previous(struct stream_id *id);
 struct bytes stream_id_encode(struct stream_id id, uint8_t key[static STREAM_ID_SIZE]);
 struct stream_id stream_id_decode(struct bytes key);
+struct bytes stream_id_text(struct stream_id id, char text[static STREAM_ID_TEXT]);
 void reply_stream_id(struct exec *x, struct stream_id id);
 
 /* "ms" or "ms-seq"; where seq lacks, missing_seq. */

@@ -1,6 +1,7 @@
 /* stream_pending.c -- what is delivered, not acknowledged: XACK, XPENDING, XCLAIM, XAUTOCLAIM. */
 
 #include "command/long_read.h"
+#include "command/patch.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/stream_probe.h"
@@ -212,6 +213,7 @@ static void claim_one(struct exec *x, struct claim *c, const struct stream_pendi
     else if (!c->just_id)
         p.deliveries = delivered_again(x, p.deliveries);
     pending_put(c->stream, c->group, old, &p);
+    patch_pending(x, c->stream, c->group, x->args[3], &p);
     if (c->just_id)
         reply_stream_id(x, p.id);
     else if (stream_entry(c->stream, p.id, &entry))
@@ -221,9 +223,10 @@ static void claim_one(struct exec *x, struct claim *c, const struct stream_pendi
 }
 
 /* Whose entry is gone is pending no more. */
-static void drop_gone(struct claim *c, const struct stream_pending *p)
+static void drop_gone(const struct exec *x, struct claim *c, const struct stream_pending *p)
 {
     pending_delete(c->stream, c->group, p);
+    patch_add(x, &c->stream->object, "XACK %k %b %i", c->group->name, p->id);
     c->changed = true;
 }
 
@@ -238,6 +241,7 @@ static void save_claims(struct exec *x, struct claim *c)
     if (c->count > 0)
         consumer_succeeded(c->stream, c->consumer, keyspace_now(x->keyspace));
     group_save(c->stream, c->group);
+    patch_group(x, c->stream, c->group, c->created ? &x->args[3] : NULL);
     stream_changed(x, c->stream, c->created ? "xgroup-createconsumer" : NULL);
 }
 
@@ -300,7 +304,7 @@ static void claim_id(struct exec *x, struct claim *c, struct stream_id id)
     const bool is_pending = pending_find(&c->stream->object, c->group, id, &p);
     if (!stream_entry(c->stream, id, &entry)) {
         if (is_pending)
-            drop_gone(c, &p);
+            drop_gone(x, c, &p);
     } else if (is_pending) {
         const struct stream_pending old = p;
         if (pending_is_idle(x, &p, c->idle_min))
@@ -398,7 +402,7 @@ static void claim_range(struct exec *x, struct auto_claim *a)
         const struct stream_pending old = p;
         if (!group_entry(c->stream, c->group, p.id, &entry)) {
             buf_append_bytes(&a->gone, stream_id_encode(p.id, key));
-            drop_gone(c, &p);
+            drop_gone(x, c, &p);
             left--;
         } else if (pending_is_idle(x, &p, c->idle_min)) {
             claim_one(x, c, &old, p);

@@ -7,6 +7,7 @@
 
 #include "base/panic.h"
 #include "command/block.h"
+#include "command/patch.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/stream_probe.h"
@@ -215,6 +216,7 @@ struct delivery {
     struct stream stream;
     struct stream_group group;
     uint64_t consumer;
+    struct bytes consumer_name;
     uint64_t count; /* at most; 0: all */
     bool no_ack, claims;
 };
@@ -257,6 +259,7 @@ static uint64_t deliver_new(struct exec *x, struct delivery *d, uint64_t so_far)
         if (!d->no_ack) {
             const bool is_back = pending_find(&s->object, &d->group, p.id, &old);
             pending_put(s, &d->group, is_back ? &old : NULL, &p);
+            patch_pending(x, s, &d->group, d->consumer_name, &p);
         }
         count++;
     }
@@ -289,6 +292,7 @@ static uint64_t deliver_again(struct exec *x, struct delivery *d, struct stream_
         p.delivered_ms = (int64_t)keyspace_now(x->keyspace);
         p.deliveries = delivered_again(x, p.deliveries);
         pending_put(&d->stream, &d->group, &old, &p);
+        patch_pending(x, &d->stream, &d->group, d->consumer_name, &p);
     }
     pending_walk_end(&cursor);
     return count;
@@ -301,6 +305,7 @@ static void open_delivery(struct exec *x, const struct stream_read *r, uint32_t 
     CHECK(is_stream);
     const bool has_group = group_find(&d->stream, r->group, &d->group);
     CHECK(has_group);
+    d->consumer_name = r->consumer;
     d->count = r->count;
     d->no_ack = r->no_ack;
 }
@@ -347,6 +352,9 @@ static void deliver_stream(struct exec *x, struct serving *v, uint32_t i, struct
         }
         if (has_any || created || d.group.times.is_on != was_timed)
             group_save(s, &d.group);
+        patch_group(x, s, &d.group, created ? &d.consumer_name : NULL);
+        if (has_idle)
+            patch_drop(&s->object);
         if (has_any || created)
             stream_changed(x, s, created ? "xgroup-createconsumer" : NULL);
         else

@@ -57,15 +57,21 @@ struct stream_id stream_id_decode(struct bytes key)
     return (struct stream_id){get_be64(key.data), get_be64(bytes_data(key) + 8)};
 }
 
-void reply_stream_id(struct exec *x, struct stream_id id)
+struct bytes stream_id_text(struct stream_id id, char text[static STREAM_ID_TEXT])
 {
-    char text[2 * INT64_DIGITS], digits[INT64_DIGITS];
+    char digits[INT64_DIGITS];
     const struct bytes ms = bytes_from_uint64(id.ms, digits);
     memcpy(text, ms.data, ms.size);
     text[ms.size] = '-';
     const struct bytes seq = bytes_from_uint64(id.seq, digits);
     memcpy(text + ms.size + 1, seq.data, seq.size);
-    reply_bulk(x, bytes_of(text, ms.size + 1 + seq.size));
+    return bytes_of(text, ms.size + 1 + seq.size);
+}
+
+void reply_stream_id(struct exec *x, struct stream_id id)
+{
+    char text[STREAM_ID_TEXT];
+    reply_bulk(x, stream_id_text(id, text));
 }
 
 /* As Redis's string2ull: what strtoull() takes, but not below zero. */

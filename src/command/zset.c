@@ -9,6 +9,7 @@
 #include "base/panic.h"
 #include "command/block.h"
 #include "command/elements.h"
+#include "command/patch.h"
 #include "command/pop.h"
 #include "command/settings.h"
 #include "command/table.h"
@@ -242,7 +243,10 @@ void zset_add(struct exec *x, struct zset_add *z)
     bool is_number = true;
     for (uint32_t i = 0; i < z->count && is_number; i++) {
         z->score = z->scores[i];
-        is_number = zadd_member(x, &zset, x->args[z->first + i * z->step], z);
+        const struct bytes member = x->args[z->first + i * z->step];
+        is_number = zadd_member(x, &zset, member, z);
+        if (z->done)
+            patch_add(x, &zset, "ZADD %k %s %b", &(struct zset_bound){.score = z->score}, member);
     }
     if (z->added + z->updated > 0)
         changed(x, &zset, EVENT_ZSET, z->incr ? "zincr" : "zadd");

@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "command/elements.h"
 #include "command/long_read.h"
+#include "command/patch.h"
 #include "command/room.h"
 #include "command/table.h"
 #include "command/zset.h"
@@ -563,6 +564,8 @@ static void remove_range(struct exec *x, enum zset_order by, const char *event)
             object_del_ranks(&zset, first_rank(&zset, &s.range), count);
         else
             delete_range(&zset, &s.range);
+        if (by == ZSET_BY_SCORE)
+            patch_add(x, &zset, "ZREMRANGEBYSCORE %k %s %s", &s.range.low, &s.range.high);
         changed(x, &zset, EVENT_ZSET, event);
     }
     object_close(&zset);

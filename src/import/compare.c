@@ -3,7 +3,6 @@
 #include "import/compare.h"
 
 #include <hiredis/hiredis.h>
-#include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -42,8 +41,7 @@ static void add_members(struct look *l)
 static void add_id(struct look *l, struct stream_id id)
 {
     char text[STREAM_ID_TEXT];
-    snprintf(text, sizeof(text), "%" PRIu64 "-%" PRIu64, id.ms, id.seq);
-    add(l, arena_copy(&l->arena, bytes_from_string(text)));
+    add(l, arena_copy(&l->arena, stream_id_text(id, text)));
 }
 
 /* True: l->reply is of this type. */

@@ -148,7 +148,7 @@ static void begin(struct keyspace *k, uint32_t db, struct bytes name, struct obj
 {
     o->keyspace = k;
     o->row_key_large = NULL;
-    o->scratch = o->text = (struct buf){0};
+    o->scratch = o->text = o->patch = (struct buf){0};
     o->packed_max_bytes = OBJECT_PACKED_BYTES;
     set_name(o, db, name);
 }
@@ -423,6 +423,7 @@ void object_close(struct object *o)
     o->row_key_large = NULL;
     buf_clear(&o->scratch);
     buf_clear(&o->text);
+    buf_clear(&o->patch);
     o->type = TYPE_NONE;
 }
 

@@ -75,6 +75,7 @@ struct object {
     struct bytes packed; /* string value or packed map: borrowed from the row, a request, scratch */
     struct buf scratch;  /* the packed bytes once they have changed; owned */
     struct buf text;     /* a long string put together, for object_string(); owned */
+    struct buf patch;    /* of commands: what was changed since the last save, or empty; owned */
     uint64_t old_deadline, old_earliest, old_size_bytes; /* as the row in the store says */
     uint64_t old_count; /* elements, or the length of a string, */
     uint8_t old_type;   /* of the same row; TYPE_NONE: there is none */

@@ -30,6 +30,8 @@ void exec_begin(struct machine *m, struct exec *x, const struct request *r)
         .level = m->level,
         .is_replayed = import_source_sent(m, r),
     };
+    /* An import source changes keys that are due, which a replica may not have. */
+    x->makes_patches = m->makes_patches && !x->is_replayed;
 }
 
 /* Every node asks the same of the same rows. The origin has asked before, by those it knew then;

@@ -90,7 +90,7 @@ void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun)
         return;
     }
     keyspace_savepoint_roll_back(m->keyspace);
-    buf_clear(&m->effects);
+    effects_clear(&m->effects);
     x->reply = begun->reply;
     if (x->reply.out != NULL)
         buf_truncate(x->reply.out, begun->reply_size);

@@ -4,17 +4,30 @@
 
 #include "base/panic.h"
 
-enum effect_kind { EFFECT_CHANGED, EFFECT_FLUSHED, EFFECT_PUBLISH };
+#define PATCHES_BYTES_MAX ((size_t)64 << 20) /* no room bounds them; later changes have none */
+
+enum effect_kind { EFFECT_CHANGED, EFFECT_PATCHED, EFFECT_FLUSHED, EFFECT_PUBLISH };
+
+void effects_clear(struct effects *e)
+{
+    buf_clear(&e->log);
+    buf_clear(&e->patches);
+}
 
 static struct bytes read_pointer(struct reader *log)
 {
     return reader_bytes(log, sizeof(void *));
 }
 
-void effects_note_changed(struct buf *log, const struct bytes *args,
+void effects_note_changed(struct effects *e, const struct bytes *args,
                           const struct key_change *change)
 {
-    buf_append_u8(log, EFFECT_CHANGED);
+    struct buf *log = &e->log;
+    const bool is_patched =
+        change->patch != NULL && e->patches.size + change->patch->size <= PATCHES_BYTES_MAX;
+    if (is_patched)
+        buf_append_sized(&e->patches, *change->patch);
+    buf_append_u8(log, is_patched ? EFFECT_PATCHED : EFFECT_CHANGED);
     buf_append(log, &args, sizeof(args));
     buf_append_le32(log, change->event_class);
     buf_append(log, &change->name, sizeof(change->name)); /* names are constants of the program */
@@ -23,18 +36,19 @@ void effects_note_changed(struct buf *log, const struct bytes *args,
     buf_append_bytes(log, change->key);
 }
 
-static void tell_changed(struct reader *log, struct exec *x)
+static void tell_changed(struct reader *log, struct exec *x, const struct bytes *patch)
 {
     memcpy(&x->args, read_pointer(log).data, sizeof(x->args));
-    struct key_change change = {.event_class = reader_le32(log)};
+    struct key_change change = {.event_class = reader_le32(log), .patch = patch};
     memcpy(&change.name, read_pointer(log).data, sizeof(change.name));
     change.db = reader_le32(log);
     change.key = reader_bytes(log, reader_le32(log));
     x->host->changed(x->host_context, x, &change);
 }
 
-void effects_note_flushed(struct buf *log, const struct bytes *args, int64_t db)
+void effects_note_flushed(struct effects *e, const struct bytes *args, int64_t db)
 {
+    struct buf *log = &e->log;
     buf_append_u8(log, EFFECT_FLUSHED);
     buf_append(log, &args, sizeof(args));
     buf_append_le64(log, (uint64_t)db);
@@ -46,8 +60,9 @@ static void tell_flushed(struct reader *log, struct exec *x)
     x->host->flushed(x->host_context, x, (int64_t)reader_le64(log));
 }
 
-void effects_note_publish(struct buf *log, const struct exec *x)
+void effects_note_publish(struct effects *e, const struct exec *x)
 {
+    struct buf *log = &e->log;
     buf_append_u8(log, EFFECT_PUBLISH);
     buf_append_le32(log, x->arg_count);
     for (uint32_t i = 0; i < x->arg_count; i++) {
@@ -72,18 +87,25 @@ static void tell_publish(struct reader *log, struct exec *x)
         x->host->publish(x->host_context, x, strcmp(x->command->name, "spublish") == 0);
 }
 
-void effects_tell(struct buf *log, const struct exec *x)
+void effects_tell(struct effects *e, const struct exec *x)
 {
-    struct reader r;
-    reader_init(&r, buf_bytes(log));
+    struct reader r, patches;
+    struct bytes patch;
+    reader_init(&r, buf_bytes(&e->log));
+    reader_init(&patches, buf_bytes(&e->patches));
     while (reader_left(&r) > 0) {
         struct exec teller = *x;
         switch ((enum effect_kind)reader_u8(&r)) {
-        case EFFECT_CHANGED: tell_changed(&r, &teller); break;
+        case EFFECT_CHANGED: tell_changed(&r, &teller, NULL); break;
+        case EFFECT_PATCHED:
+            patch = reader_sized(&patches);
+            tell_changed(&r, &teller, &patch);
+            break;
         case EFFECT_FLUSHED: tell_flushed(&r, &teller); break;
         case EFFECT_PUBLISH: tell_publish(&r, &teller); break;
         }
         CHECK(!r.failed);
     }
-    buf_reset(log);
+    buf_reset(&e->log);
+    buf_clear(&e->patches);
 }

@@ -6,13 +6,20 @@
 #include "base/buf.h"
 #include "command/command.h"
 
-/* args: of the command that made the change, as it is counted. */
-void effects_note_changed(struct buf *log, const struct bytes *args,
-                          const struct key_change *change);
-void effects_note_flushed(struct buf *log, const struct bytes *args, int64_t db);
-void effects_note_publish(struct buf *log, const struct exec *x);
+struct effects {
+    struct buf log;     /* its size is charged to scripts: the same on all nodes */
+    struct buf patches; /* of its changes, on nodes that make them */
+};
 
-/* Tells x->host, on behalf of x's client, and empties log. */
-void effects_tell(struct buf *log, const struct exec *x);
+void effects_clear(struct effects *e);
+
+/* args: of the command that made the change, as it is counted. */
+void effects_note_changed(struct effects *e, const struct bytes *args,
+                          const struct key_change *change);
+void effects_note_flushed(struct effects *e, const struct bytes *args, int64_t db);
+void effects_note_publish(struct effects *e, const struct exec *x);
+
+/* Tells x->host, on behalf of x's client, and empties e. */
+void effects_tell(struct effects *e, const struct exec *x);
 
 #endif

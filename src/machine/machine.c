@@ -93,7 +93,7 @@ void machine_free(struct machine *m)
         return;
     waiters_clear(&m->waiters);
     arena_clear(&m->arena);
-    buf_clear(&m->effects);
+    effects_clear(&m->effects);
     scripts_free(m->scripts);
     function_index_free(m->functions);
     acl_free(m->acl);
@@ -399,4 +399,9 @@ struct eviction machine_eviction(struct machine *m)
         .maxmemory = settings->maxmemory,
         .rule = rule_of(settings),
     };
+}
+
+void machine_make_patches(struct machine *m, bool makes)
+{
+    m->makes_patches = makes;
 }

@@ -214,6 +214,9 @@ const struct settings *machine_settings(struct machine *m);
 /* Which server the cluster follows, if any (follow.h), as of the last applied entry. */
 const struct follow *machine_follow(const struct machine *m);
 
+/* Whether the host hears of changes with their patches (command/patch.h). */
+void machine_make_patches(struct machine *m, bool makes);
+
 /* The users as of the last applied entry. */
 const struct acl *machine_acl(struct machine *m);
 

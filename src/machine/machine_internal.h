@@ -7,6 +7,7 @@
 #include "command/acl_user.h"
 #include "command/settings.h"
 #include "keyspace/keyspace.h"
+#include "machine/effects.h"
 #include "machine/follow.h"
 #include "machine/machine.h"
 #include "machine/waiters.h"
@@ -24,7 +25,8 @@ struct machine {
     struct waiters waiters;
     struct exec_host exec_host; /* options.host's, but changes reach the waiters first */
     struct exec_host bounded_host; /* the same, but what they change goes to effects first */
-    struct buf effects;
+    struct effects effects;
+    bool makes_patches;
     struct bytes audience;      /* of the command that runs (audience.h) */
     uint64_t entry_made;        /* by the requests of this entry that are bounded */
     uint64_t duplicates, expiries;

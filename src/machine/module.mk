@@ -13,7 +13,7 @@ libmachine_a_CFLAGS = $(AM_CFLAGS) $(LUA_CFLAGS)
 
 MACHINE_TESTS = tests/unit/test_entry tests/unit/test_machine tests/unit/test_machine_same tests/unit/test_bounded \
 	tests/unit/test_waiters tests/unit/test_follow tests/unit/test_script tests/unit/test_verify \
-	tests/unit/test_rdb_export tests/unit/test_import_source tests/fuzz/fuzz_entry tests/fuzz/fuzz_script
+	tests/unit/test_effects tests/unit/test_rdb_export tests/unit/test_import_source tests/fuzz/fuzz_entry tests/fuzz/fuzz_script
 check_PROGRAMS += $(MACHINE_TESTS)
 
 tests_unit_test_entry_SOURCES = tests/unit/test_entry.c tests/unit/test.h
@@ -67,6 +67,10 @@ tests_unit_test_verify_SOURCES = tests/unit/test_verify.c tests/unit/machine_wor
 	tests/unit/machine_world.c
 tests_unit_test_verify_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_verify_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
+
+tests_unit_test_effects_SOURCES = tests/unit/test_effects.c
+tests_unit_test_effects_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_effects_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_rdb_export_SOURCES = tests/unit/test_rdb_export.c $(COMMAND_WORLD)
 tests_unit_test_rdb_export_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)

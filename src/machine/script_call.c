@@ -19,7 +19,7 @@
 #include "machine/machine_internal.h"
 
 struct script_effects {
-    struct buf log;
+    struct effects noted;
     struct arena arena; /* of one call */
 };
 
@@ -34,7 +34,7 @@ void script_effects_free(struct script_effects *e)
 {
     if (e == NULL)
         return;
-    buf_clear(&e->log);
+    effects_clear(&e->noted);
     arena_clear(&e->arena);
     free(e);
 }
@@ -45,14 +45,14 @@ static void note_changed(void *context, const struct exec *x, const struct key_c
 {
     const struct script_run *run = context;
     (void)x;
-    effects_note_changed(&run->effects->log, run->outer->args, change);
+    effects_note_changed(&run->effects->noted, run->outer->args, change);
 }
 
 static void note_flushed(void *context, const struct exec *x, int64_t db)
 {
     const struct script_run *run = context;
     (void)x;
-    effects_note_flushed(&run->effects->log, run->outer->args, db);
+    effects_note_flushed(&run->effects->noted, run->outer->args, db);
 }
 
 static void refuse_local(void *context, struct exec *x)
@@ -80,8 +80,8 @@ void script_effects_keep(struct script_run *run)
     if (run->has_written)
         keyspace_savepoint_end(run->outer->keyspace);
     run->has_written = false;
-    room_take(run->outer, run->effects->log.size);
-    effects_tell(&run->effects->log, run->outer);
+    room_take(run->outer, run->effects->noted.log.size);
+    effects_tell(&run->effects->noted, run->outer);
     arena_reset(&run->effects->arena);
 }
 
@@ -90,7 +90,7 @@ void script_effects_drop(struct script_run *run)
     if (run->has_written)
         keyspace_savepoint_roll_back(run->outer->keyspace);
     run->has_written = false;
-    buf_reset(&run->effects->log);
+    effects_clear(&run->effects->noted);
     arena_reset(&run->effects->arena);
 }
 
@@ -231,7 +231,7 @@ static void run_local(struct script_run *run, struct exec *x)
     if (script_answer_here(run, x))
         return;
     if (is_publish(x->command) && !keyspace_is_read_only(x->keyspace)) {
-        effects_note_publish(&run->effects->log, x);
+        effects_note_publish(&run->effects->noted, x);
         const bool is_shard = strcmp(x->command->name, "spublish") == 0;
         reply_int64(x, (int64_t)audience_count(run->machine->audience, x->args[1], is_shard));
         return;
@@ -265,6 +265,7 @@ static void fill(struct script_run *run, struct exec *x, struct buf *reply)
         .reply = {.out = reply, .protocol = run->protocol},
         .host = &noting_host,
         .leaves_unused = outer->leaves_unused,
+        .makes_patches = outer->makes_patches,
         .host_context = run,
         .machine = outer->machine,
         .client = outer->client,
@@ -294,12 +295,12 @@ static void tell_refused(const struct script_run *run, const struct exec *x, con
 /* Nothing that a script changes may leave memory before it has ended. */
 static void note_writes(struct script_run *run, struct exec *x)
 {
-    size_t bytes = run->effects->log.size;
+    size_t bytes = run->effects->noted.log.size;
     if (run->has_written)
         bytes += keyspace_savepoint_bytes(run->outer->keyspace);
     if (bytes > run->outer->settings->script_writes_max)
         run->end = SCRIPT_OVER_WRITES;
-    room_take(x, run->effects->log.size);
+    room_take(x, run->effects->noted.log.size);
     if (room_is_over(x))
         run->end = SCRIPT_OVER_ROOM;
 }

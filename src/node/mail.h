@@ -117,6 +117,7 @@ struct admin {
     void *context; /* the server's own */
     bool ok;
     char text[ADMIN_TEXT_MAX]; /* "OK", or an error that says what to do */
+    uint64_t index;            /* ADMIN_SAVE_RDB: the last entry whose changes the file has */
     struct consensus_status *status; /* ADMIN_STATUS: owned by the admin; consensus.h */
 };
 

@@ -67,6 +67,7 @@ static void export_state(struct rdb_save *r, struct kv *kv)
     const struct rdb_sink sink = {write_piece, r};
     struct cache *cache = cache_new(kv, RDB_SAVE_CACHE_BYTES);
     struct keyspace *k = keyspace_open(cache, r->place.hash_key);
+    r->applied_index = keyspace_applied(k).index;
     if (follow_has_part_of_copy(k))
         r->status = fail(&r->error, STATUS_INVALID, FOLLOW_PART_TEXT);
     else if (!rdb_export(k, &sink, &r->keys))
@@ -218,6 +219,7 @@ static void answer(struct consensus *c)
                  "file=\"%s\" keys=%" PRIu64 " bytes=%" PRIu64, r->file, r->keys, r->bytes);
     else
         log_warn("consensus", "no RDB file was saved", "error=\"%s\"", r->error.text);
+    r->admin->index = r->applied_index;
     admin_answer(c, r->admin, ok, ok ? "OK" : r->error.text);
     r->admin = NULL;
     r->step = RDB_SAVE_IDLE;

@@ -81,7 +81,7 @@ void events_begins(struct server *s, const struct exec *x)
         return;
     for (size_t i = 0; i < keys.count; i++) {
         const struct bytes key = x->args[keys.keys[i].position];
-        const struct key_change miss = {EVENT_KEY_MISS, "keymiss", x->db, key};
+        const struct key_change miss = {EVENT_KEY_MISS, "keymiss", x->db, key, NULL};
         if (is_looked_for(x, &keys.keys[i]) && !is_there(x, key))
             events_changed(s, x, &miss);
     }

@@ -16,6 +16,7 @@
 #include "server/rdb_transfer.h"
 
 #define KEYS_BYTES_MAX ((size_t)384 << 20) /* of changed keys that wait for one replica */
+#define PATCHES_BYTES_MAX ((size_t)256 << 20) /* beyond, their keys are sent whole */
 #define UNSENT_MAX ((size_t)1 << 20)       /* bytes: beyond, its connection is left to catch up */
 #define BYTES_PER_US 20 /* at most so many are written: a large value does not take all our time */
 #define SLICE_US 1000 /* of one turn */
@@ -32,6 +33,8 @@ struct feed {
     struct dict keys;       /* changed, and not sent since */
     struct queue fetched, unfetched; /* the same, oldest first */
     size_t keys_bytes;
+    struct buf patches;     /* { applied index before it:8 db:1 size:4 commands }, oldest first */
+    uint64_t file_index;    /* applied index of the file */
     size_t multi_bytes;     /* of the transaction that is open; 0: none is */
     bool flushed[DATABASES_MAX];
     bool is_flushed, is_lost; /* some of them; it has to begin anew */
@@ -58,9 +61,19 @@ static struct bytes name_of(const struct dict_node *node)
 
 /* --- what changes ----------------------------------------------------------------------------- */
 
-static void note(struct feed *f, struct bytes name)
+static bool keep_patch(struct feed *f, const struct key_change *change)
 {
-    if (dict_find(&f->keys, name) != NULL)
+    if (change->patch == NULL || f->patches.size + change->patch->size > PATCHES_BYTES_MAX)
+        return false;
+    buf_append_le64(&f->patches, keyspace_applied(shard_keyspace(f->conn->server->shard)).index);
+    buf_append_u8(&f->patches, (uint8_t)change->db);
+    buf_append_sized(&f->patches, *change->patch);
+    return true;
+}
+
+static void note(struct feed *f, struct bytes name, const struct key_change *change)
+{
+    if (dict_find(&f->keys, name) != NULL || keep_patch(f, change))
         return;
     struct changed_key *key = xcalloc(1, sizeof(*key) + name.size);
     key->size = (uint32_t)name.size;
@@ -80,16 +93,19 @@ static void forget(struct feed *f, struct dict_node *node)
     free(key);
 }
 
-void feeds_changed(struct server *s, uint32_t db, struct bytes key)
+void feeds_changed(struct server *s, const struct key_change *change)
 {
     struct queue_node *node = queue_first(&s->feeds);
-    if (node == NULL)
+    if (node == NULL) {
+        if (change->patch != NULL) /* the last replica has gone */
+            machine_make_patches(shard_machine(s->shard), false);
         return;
+    }
     struct buf name = {0};
-    buf_append_u8(&name, (uint8_t)db);
-    buf_append_bytes(&name, key);
+    buf_append_u8(&name, (uint8_t)change->db);
+    buf_append_bytes(&name, change->key);
     for (; node != NULL; node = queue_next(&s->feeds, node))
-        note(container_of(node, struct feed, node), buf_bytes(&name));
+        note(container_of(node, struct feed, node), buf_bytes(&name), change);
     buf_clear(&name);
 }
 
@@ -169,6 +185,25 @@ static void put_key(struct server *s, struct feed *f, struct bytes name, struct 
     object_close(&o);
 }
 
+static void put_patches(struct feed *f, struct buf *out)
+{
+    struct reader r;
+    reader_init(&r, buf_bytes(&f->patches));
+    while (reader_left(&r) > 0 && f->multi_bytes < UNSENT_MAX) {
+        const bool is_in_file = reader_le64(&r) < f->file_index;
+        const uint8_t db = reader_u8(&r);
+        const struct bytes commands = reader_sized(&r);
+        if (is_in_file)
+            continue;
+        put_select(f, db, out);
+        buf_append_bytes(out, commands);
+        f->multi_bytes += commands.size;
+    }
+    buf_consume(&f->patches, f->patches.size - reader_left(&r));
+    if (f->patches.size == 0)
+        buf_clear(&f->patches);
+}
+
 static void put_flushes(struct feed *f, struct buf *out)
 {
     for (uint32_t db = 0; db < DATABASES_MAX && f->is_flushed; db++) {
@@ -246,18 +281,13 @@ static void put_fetched(struct server *s, struct feed *f, uint64_t until_us, str
 
 static bool has_changes(struct server *s, const struct feed *f)
 {
-    return f->keys.count > 0 || f->is_flushed || functions_changed(s, f);
+    return f->keys.count > 0 || f->patches.size > 0 || f->is_flushed || functions_changed(s, f);
 }
 
-/* A transaction may take several turns: what changes meanwhile is sent again before its end. */
-static void put_changes(struct server *s, struct feed *f, struct buf *out)
+static void put_values(struct server *s, struct feed *f, struct buf *out)
 {
     const size_t begun = out->size;
     const uint64_t until_us = clock_boot_us() + SLICE_US;
-    if (f->multi_bytes == 0) {
-        put_word(out, "MULTI");
-        f->multi_bytes = out->size - begun;
-    }
     put_flushes(f, out);
     put_functions(s, f, out);
     do {
@@ -267,11 +297,24 @@ static void put_changes(struct server *s, struct feed *f, struct buf *out)
             break;
         put_fetched(s, f, until_us, out);
     } while (f->keys.count > 0 && f->multi_bytes < UNSENT_MAX && has_time(until_us));
+    f->next_us = s->now_us + (out->size - begun) / BYTES_PER_US;
+}
+
+/* A transaction may take several turns: what changes meanwhile is sent again before its end. */
+static void put_changes(struct server *s, struct feed *f, struct buf *out)
+{
+    const size_t begun = out->size;
+    if (f->multi_bytes == 0) {
+        put_word(out, "MULTI");
+        f->multi_bytes = out->size - begun;
+    }
+    put_patches(f, out);
+    if (f->patches.size == 0)
+        put_values(s, f, out);
     if (f->keys.count == 0 || f->multi_bytes >= UNSENT_MAX) {
         put_word(out, "EXEC");
         f->multi_bytes = 0;
     }
-    f->next_us = s->now_us + (out->size - begun) / BYTES_PER_US;
 }
 
 /* Not while it waits for its connection or the readers: they bring a turn. */
@@ -315,7 +358,7 @@ static uint64_t turn(struct server *s, struct feed *f)
     }
     if (can_send(s, f))
         stream(s, f);
-    return can_send(s, f) && f->keys.count > 0 ? f->next_us : UINT64_MAX;
+    return can_send(s, f) && (f->keys.count > 0 || f->patches.size > 0) ? f->next_us : UINT64_MAX;
 }
 
 uint64_t feeds_turn(struct server *s)
@@ -338,6 +381,7 @@ static void send_file(struct server *s, struct conn *c, struct exec *x)
     if (arg_is(x, 0, "psync"))
         buf_printf(x->reply.out, "+FULLRESYNC %s 0\r\n", s->shared_id);
     c->feed->state = FEED_SENDS;
+    c->feed->file_index = s->saving.index;
     rdb_transfer_begin(s, c, x);
 }
 
@@ -368,6 +412,7 @@ void feed_begin(struct server *s, struct conn *c, struct exec *x)
     take_functions_mark(s, f);
     c->feed = f;
     queue_push_back(&s->feeds, &f->node);
+    machine_make_patches(shard_machine(s->shard), true);
 }
 
 void feed_acknowledged(struct conn *c, uint64_t offset)
@@ -387,6 +432,7 @@ void feed_free(struct feed *f)
         forget(f, node);
     }
     dict_clear(&f->keys);
+    buf_clear(&f->patches);
     buf_clear(&f->functions);
     free(f);
 }

@@ -7,6 +7,10 @@
  * again, and does no harm. Between two transactions the replica is as this node was at one moment,
  * unless more had changed than goes into one.
  *
+ * A change of a large value goes as a patch (command/patch.h), which must meet the value that it
+ * was made for. So patches are not kept for a key that waits to be sent whole, all of them go
+ * before any such key, and those that the file has already are dropped.
+ *
  * After a long save millions of keys have changed, most of them only on the disk by now. They go
  * oldest first, in slices of time, behind the readers that fetch them. */
 
@@ -23,7 +27,7 @@ local_run feed_begin;
 void feed_acknowledged(struct conn *c, uint64_t offset);
 
 /* What the shard applies, in its order. */
-void feeds_changed(struct server *s, uint32_t db, struct bytes key);
+void feeds_changed(struct server *s, const struct key_change *change);
 void feeds_flushed(struct server *s, const struct exec *x, int64_t db);
 /* Sends it, between two entries. Returns when it is due again, in boot_us. */
 uint64_t feeds_turn(struct server *s);

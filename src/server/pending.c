@@ -73,16 +73,19 @@ bool pending_save(struct server *s, struct pending *p)
     return false;
 }
 
-static void save_ended(struct server *s, bool ok)
+static void save_ended(struct server *s, const struct admin *admin)
 {
+    const bool ok = admin->ok;
     struct saving *saving = &s->saving;
     saving->is_running = false;
     saving->failed = !ok && !saving->is_cancelled;
     saving->is_cancelled = false;
     saving->took_us = s->now_us - saving->begun_us;
     saving->count += ok;
-    if (ok)
+    if (ok) {
         saving->last_ms = s->now_ms;
+        saving->index = admin->index;
+    }
 }
 
 bool pending_call(struct server *s, void (*call)(struct server *s, void *context), void *context)
@@ -211,7 +214,7 @@ void pending_admin_done(struct server *s, struct admin *admin)
     if (p->kind == PENDING_CALL)
         p->call(s, p->context);
     if (p->kind == PENDING_SAVE)
-        save_ended(s, admin->ok);
+        save_ended(s, admin);
     if (p->slot == NULL)
         pending_free(p);
     else if (p->kind == PENDING_STATUS || (p->kind == PENDING_SAVE && p->finish && admin->ok))

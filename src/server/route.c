@@ -233,7 +233,7 @@ static void host_changed(void *context, const struct exec *x, const struct key_c
         count_change(&s->changes, x);
     }
     if (change->event_class != EVENT_KEY_MISS)
-        feeds_changed(s, change->db, change->key);
+        feeds_changed(s, change);
     tracking_changed(s, x, change);
     events_changed(s, x, change);
 }

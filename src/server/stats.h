@@ -78,6 +78,7 @@ struct saving {
     bool is_cancelled;       /* the one that runs: it has not failed */
     uint64_t begun_us, took_us, count;
     uint64_t last_ms; /* when the last good one ended; 0: none since the start */
+    uint64_t index;   /* of the last entry whose changes its file has */
 };
 
 struct commands_info; /* all of them, by command */

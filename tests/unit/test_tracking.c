@@ -56,7 +56,7 @@ static void run_read(struct world *w, struct conn *client)
 static void change(struct world *w, struct conn *client, const char *key)
 {
     const struct exec x = exec_of(w, "incr", client);
-    const struct key_change c = {EVENT_STRING, "incrby", 3, bytes_from_string(key)};
+    const struct key_change c = {EVENT_STRING, "incrby", 3, bytes_from_string(key), NULL};
     server_shard_host.exec.changed(w->server, &x, &c);
 }
 
