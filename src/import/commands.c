@@ -58,6 +58,22 @@ bool command_next(struct input *in, struct buf *raw, char name[static COMMAND_NA
     return right;
 }
 
+/* What is no number is refused by the target. */
+uint32_t command_selected(struct bytes raw)
+{
+    const size_t end = raw.size - strlen("\r\n");
+    size_t begin = end;
+    int64_t db;
+    while (bytes_data(raw)[begin - 1] != '\n')
+        begin--;
+    return bytes_to_int64(bytes_of(bytes_data(raw) + begin, end - begin), &db) ? (uint32_t)db : 0;
+}
+
+bool command_leaves_multi_open(const char *name, bool was_open)
+{
+    return strcmp(name, "multi") == 0 || (was_open && strcmp(name, "exec") != 0);
+}
+
 void command_append(struct buf *to, const struct bytes *words, size_t count)
 {
     buf_printf(to, "*%zu\r\n", count);

@@ -8,6 +8,10 @@
 /* One request; raw is all of it, name its first word in lower case. False: see the input. */
 #define COMMAND_NAME_SIZE 24
 bool command_next(struct input *in, struct buf *raw, char name[static COMMAND_NAME_SIZE]);
+/* The database of such a request that is a SELECT. */
+uint32_t command_selected(struct bytes raw);
+bool command_leaves_multi_open(const char *name, bool was_open);
+
 void command_append(struct buf *to, const struct bytes *words, size_t count);
 
 #endif

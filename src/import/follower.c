@@ -259,7 +259,7 @@ static bool follow(struct follower *f)
             break;
         }
         buf_append_bytes(&f->batch, buf_bytes(&raw));
-        in_multi = strcmp(name, "multi") == 0 || (in_multi && strcmp(name, "exec") != 0);
+        in_multi = command_leaves_multi_open(name, in_multi);
         if (f->batch.size >= (in_multi ? BATCH_SIZE_MAX : FOLLOW_BATCH_SIZE))
             right = flush_batch(f);
         const bool asks = strcmp(name, "replconf") == 0; /* GETACK; too late if more is spooled */

@@ -54,7 +54,7 @@ static bool forward_function(struct target *target, const struct buf *raw)
         strcasecmp(r->element[1]->str, "load") == 0;
     const bool right =
         is_load ? target_library(target, bytes_of(r->element[2]->str, r->element[2]->len))
-                : target_command(target, buf_bytes(raw), false);
+                : target_command(target, buf_bytes(raw), "function");
     freeReplyObject(r);
     redisReaderFree(reader);
     return right;
@@ -64,7 +64,7 @@ bool command_forward(struct target *target, const struct buf *raw, const char *n
 {
     if (name[0] == '\0' || strcmp(name, "ping") == 0 || strcmp(name, "replconf") == 0)
         return true;
-    if (strcmp(name, "function") == 0)
+    if (strcmp(name, "function") == 0 && !target_is_in_multi(target))
         return forward_function(target, raw);
-    return target_command(target, buf_bytes(raw), strcmp(name, "select") == 0);
+    return target_command(target, buf_bytes(raw), name);
 }

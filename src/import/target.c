@@ -4,6 +4,7 @@
 
 #include <hiredis/hiredis.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "base/clock.h"
 #include "base/panic.h"
 #include "base/siphash.h"
+#include "import/commands.h"
 #include "import/digest.h"
 #include "import/large.h"
 #include "import/patience.h"
@@ -53,6 +55,8 @@ struct target {
     struct lane *lane; /* where the next request goes */
     bool in_order;     /* it stays the same one */
     bool replays;      /* all lanes are import sources: keys that are due are there for them */
+    uint32_t log_db;   /* that the commands of a log have selected, */
+    bool is_in_multi;  /* and whether they have begun a transaction */
     uint64_t sign_us;  /* when target_keep_replaying() last wrote */
     struct buf request;
     uint64_t bulk_max; /* bytes of an argument that it takes */
@@ -387,10 +391,22 @@ bool target_piece(struct target *t, const struct piece *piece)
     return large_piece(&t->large, piece) || give_up(t, "a large value", t->link.error.text);
 }
 
+/* A request that may be run twice. NULL: nothing more can be done. */
+static redisReply *call(struct target *t, const struct bytes *words, size_t count)
+{
+    link_aim(&t->link, &t->o.address, t->replays, 0);
+    link_send(&t->link, words, count);
+    redisReply *reply = link_reply(&t->link);
+    if (reply == NULL)
+        give_up(t, "it takes no requests", t->link.error.text);
+    return reply;
+}
+
 /* Whether a library with this very source is there. */
 static bool has_library(struct target *t, struct bytes source)
 {
-    redisReply *all = redisCommand(t->lane->c, "FUNCTION LIST WITHCODE");
+    const struct bytes list[] = {BYTES("FUNCTION"), BYTES("LIST"), BYTES("WITHCODE")};
+    redisReply *all = call(t, list, ARRAY_COUNT(list));
     bool is_there = false;
     for (size_t i = 0; all != NULL && all->type == REDIS_REPLY_ARRAY && i < all->elements; i++) {
         const redisReply *library = all->element[i];
@@ -406,17 +422,15 @@ static bool has_library(struct target *t, struct bytes source)
 /* There are few: each is waited for. */
 bool target_library(struct target *t, struct bytes source)
 {
-    if (!target_finish(t))
+    const struct bytes load[] = {BYTES("FUNCTION"), BYTES("LOAD"),
+                                 t->o.replace ? BYTES("REPLACE") : source, source};
+    redisReply *reply = target_finish(t) ? call(t, load, t->o.replace ? 4 : 3) : NULL;
+    if (reply == NULL)
         return false;
-    redisReply *reply =
-        redisCommand(t->lane->c, t->o.replace ? "FUNCTION LOAD REPLACE %b" : "FUNCTION LOAD %b",
-                     source.data, source.size);
-    const bool is_there = reply != NULL && reply->type == REDIS_REPLY_ERROR &&
-                          strstr(reply->str, "already exists") != NULL;
-    bool right = reply != NULL && (reply->type != REDIS_REPLY_ERROR || is_there);
-    if (!right)
-        give_up(t, "a library of the source is refused",
-                address_why_not(t->lane->c, reply));
+    const bool is_there =
+        reply->type == REDIS_REPLY_ERROR && strstr(reply->str, "already exists") != NULL;
+    const bool right = reply->type != REDIS_REPLY_ERROR || is_there ||
+                       give_up(t, "a library of the source is refused", reply->str);
     if (right && is_there && !has_library(t, source)) {
         fprintf(stderr, "%s, with other functions, and stays (--replace allows that)\n",
                 reply->str);
@@ -424,7 +438,7 @@ bool target_library(struct target *t, struct bytes source)
     }
     t->tally.libraries += right;
     freeReplyObject(reply);
-    return right;
+    return t->error.status == STATUS_OK;
 }
 
 void target_lacks_libraries(struct target *t, const char *why)
@@ -478,24 +492,46 @@ void target_keep_replaying(struct target *t)
 bool target_select(struct target *t, uint32_t db)
 {
     bool right = target_keep_order(t);
+    t->log_db = db;
     do /* a new connection forgets it */
         right = right && select_db(t, db) && target_finish(t);
     while (right && !t->lane->has_selected);
     return right;
 }
 
-bool target_command(struct target *t, struct bytes request, bool selects)
+/* While the source was quiet the node may have restarted, or closed the connection for its
+ * "timeout". No command is in doubt then. The next one waits until the node serves. */
+static bool renew_if_closed(struct target *t)
+{
+    struct pollfd p = {.fd = t->lane->c->fd, .events = POLLIN};
+    if (t->lane->count > 0 || t->is_in_multi || poll(&p, 1, 0) <= 0)
+        return true;
+    freeReplyObject(call(t, (struct bytes[]){BYTES("DBSIZE")}, 1));
+    t->lane->has_selected = false;
+    return target_select(t, t->log_db);
+}
+
+bool target_command(struct target *t, struct bytes request, const char *name)
 {
     if (request.size > t->bulk_max && largest_argument(request) > t->bulk_max)
         return give_up(t, "a command of the source has an argument that is larger than",
                        "proto-max-bulk-len (CONFIG SET it there)");
     if (!t->in_order && !target_keep_order(t))
         return false;
-    if (!make_room(t, WINDOW_LEFT, WINDOW_BYTES))
+    if (!make_room(t, WINDOW_LEFT, WINDOW_BYTES) || !renew_if_closed(t))
         return false;
-    t->lane->has_selected = t->lane->has_selected && !selects;
+    if (strcmp(name, "select") == 0) {
+        t->lane->has_selected = false;
+        t->log_db = command_selected(request);
+    }
+    t->is_in_multi = command_leaves_multi_open(name, t->is_in_multi);
     t->tally.commands++;
     return put(t, &(struct request){.sent = SENT_COMMAND}, request);
+}
+
+bool target_is_in_multi(const struct target *t)
+{
+    return t->is_in_multi;
 }
 
 void target_left_out(struct target *t, const struct rdb_key *key, const char *what)
@@ -532,7 +568,7 @@ struct server_info target_info(const struct target *t)
 
 bool target_is_empty(struct target *t, bool *is_empty)
 {
-    redisReply *reply = redisCommand(t->lane->c, "INFO keyspace");
+    redisReply *reply = call(t, (struct bytes[]){BYTES("INFO"), BYTES("keyspace")}, 2);
     if (reply == NULL || reply->type != REDIS_REPLY_STRING) {
         give_up(t, "INFO", address_why_not(t->lane->c, reply));
         freeReplyObject(reply);

@@ -44,8 +44,9 @@ void target_begin_replay(struct target *t);
 void target_keep_replaying(struct target *t);
 /* The database of the commands that follow. */
 bool target_select(struct target *t, uint32_t db);
-/* A request in RESP as it came from a log; it is not sent twice. */
-bool target_command(struct target *t, struct bytes request, bool selects);
+/* A request in RESP as it came from a log; it is not sent twice. name: as command_next(). */
+bool target_command(struct target *t, struct bytes request, const char *name);
+bool target_is_in_multi(const struct target *t);
 void target_left_out(struct target *t, const struct rdb_key *key, const char *what);
 /* Waits for all replies. */
 bool target_finish(struct target *t);

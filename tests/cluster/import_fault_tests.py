@@ -12,7 +12,7 @@ from pathlib import Path
 
 from avow import Client, Cluster
 from follow_tests import BACKLOG, wait_until
-from import_tests import IMPORT, Source, run_import, sources, url_of
+from import_tests import IMPORT, LIBRARY, Source, run_import, sources, url_of
 from replay_tests import following
 
 KEYS = 20000  # more than all connections have under way
@@ -85,6 +85,28 @@ def a_source_that_closes_idle_connections_is_followed_to_the_end() -> None:
             wait_until(lambda: source.client.call("CLIENT", "LIST", "TYPE", "normal").count(b"\n") == 1, "idle ones stay")
             source.client.call("SET", "last", 1)
         assert cluster.nodes[0].call("GET", "last") == b"1"
+
+
+def a_node_may_restart_or_close_connections_while_the_source_is_quiet() -> None:
+    with Cluster(1, options=["--timeout", "1"]) as cluster, Source(sources()[0], *BACKLOG) as source:
+        cluster.form()
+        node = cluster.nodes[0]
+
+        def is_alone() -> bool:
+            return node.info("clients")["connected_clients"] == "1"
+
+        with following(source, cluster):
+            source.client.call("SELECT", 12)
+            for count in (1, 2):
+                source.client.call("RPUSH", count, "x")
+                wait_until(lambda: node.info("keyspace").get("db12", "").startswith("keys=%d," % count), "it is not followed", 20)
+                wait_until(is_alone, "idle ones stay")
+            node.kill()
+            source.client.call("FUNCTION", "LOAD", LIBRARY)
+            source.client.call("RPUSH", 1, "y")
+            node.start()
+        assert node.call("EVAL", "redis.call('SELECT', 12) return redis.call('LRANGE', 1, 0, -1)", 0) == [b"x", b"y"]
+        assert node.call("FCALL", "twice", 0, 21) == 42
 
 
 def serve_keys_that_end(listener: socket.socket, payload: bytes) -> None:
@@ -174,4 +196,5 @@ def a_wrong_file_of_users_is_named_before_a_key_is_sent() -> None:
 TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
          a_copy_outlasts_a_lost_majority, a_copy_outlasts_a_restart_of_its_node, a_value_that_cannot_be_compared_is_not_called_absent,
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
+         a_node_may_restart_or_close_connections_while_the_source_is_quiet,
          a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing]
