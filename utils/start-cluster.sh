@@ -294,6 +294,8 @@ launch() {
     [ -x "$top/build/avow-server" ] || die "there is no build/avow-server; run $again to build it"
     rm -f "$home/avow.pid"
     local words=("$home/avow.conf")
+    # Node 1 keeps cluster-init in its settings: without its data it would found a second cluster.
+    [ ! -f "$dir/formed" ] || [ "$(numbers | wc -w)" -eq 1 ] || words+=(--cluster-init no)
     [ -z "$dashboard" ] || words+=(--http-port "$(http_of "$1")" --http-dir "$top/dashboard/dist")
     [ -z "$chaos" ] || words+=(--chaos yes --chaos-socket "$keeper")
     [ -z "$tls" ] || words+=(--port 0 --tls-port "$port" --tls-replication yes --http-tls yes
@@ -374,6 +376,7 @@ wait_write() {
         [ "$answer" != OK ] || return 0
         sleep 0.25
     done
+    [[ $answer != *"belongs to no cluster"* ]] || die "node $1 has no data; it comes back by: $again --replace $1"
     die "no write through node $1 is acknowledged after 15 s (${answer:-no answer}); a majority of" \
         "the $(member_count) nodes must run: $again --status"
 }

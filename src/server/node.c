@@ -249,6 +249,9 @@ static enum status open_stores(struct node *n, struct log_recovered *recovered, 
         return status;
     n->identity = recovered->identity;
     n->boot = recovered->boot;
+    if (n->config->cluster_init && consensus_state_is_elsewhere(recovered))
+        log_warn("server", "cluster-init is still set: take it out, or this node founds a second "
+                 "cluster if it loses its directory", "dir=%s", n->config->dir);
     if (n->identity.node_id == 0 && makes_cluster(n)) {
         status = identify_new(n, e);
         recovered->identity = n->identity;

@@ -90,6 +90,20 @@ def a_stranger_starts_kills_stops_and_keeps_all_data():
         assert cli(s.port, "GET", "kept") == ""
 
 
+def a_first_node_that_lost_its_data_founds_no_second_cluster():
+    with Stranger(3) as s:
+        s.call("--base-port", str(s.port))
+        assert cli(s.port, "SET", "kept", "1") == "OK"
+        s.call("--kill", "1")
+        for name in ("log", "state"):
+            shutil.rmtree(os.path.join(s.dir, "node-1", name))
+        os.unlink(os.path.join(s.dir, "node-1", "log.mark"))
+        s.call("--start", "1", want=1, says=["--replace 1"])
+        assert cli(s.port, "SET", "lost", "1") != "OK"
+        s.call("--replace", "1")
+        assert cli(s.port, "GET", "kept") == "1"
+
+
 def a_stranger_s_mistakes_are_explained():
     with Stranger(3) as s:
         base = ["--base-port", str(s.port)]
@@ -212,7 +226,8 @@ def nodes_die_come_back_stand_still_and_go_on_by_their_pages():
             keeper.wait()
 
 
-TESTS = [a_stranger_starts_kills_stops_and_keeps_all_data, a_stranger_s_cluster_goes_over_to_tls,
+TESTS = [a_first_node_that_lost_its_data_founds_no_second_cluster,
+         a_stranger_starts_kills_stops_and_keeps_all_data, a_stranger_s_cluster_goes_over_to_tls,
          a_stranger_s_mistakes_are_explained,
          a_stranger_adds_removes_and_replaces_nodes,
          nodes_die_come_back_stand_still_and_go_on_by_their_pages]
