@@ -25,6 +25,13 @@ bool command_reads(const struct command *c, const struct bytes *args, uint32_t a
     return true;
 }
 
+bool command_is_passed_on(const struct command *c)
+{
+    const uint32_t of_operators = CMD_ADMIN | CMD_NO_SCRIPT; /* PFDEBUG is CMD_ADMIN, too */
+    return (c->flags & (CMD_WRITE | CMD_MAY_REPLICATE)) != 0 &&
+           (c->flags & of_operators) != of_operators;
+}
+
 /* A word of the client's as an error repeats it: cut, and without line ends. */
 static void append_word(struct buf *text, struct bytes word, size_t max)
 {

@@ -201,6 +201,9 @@ const uint64_t *acl_category_members(size_t n);
 /* Whether it runs on the read path: it is CMD_READ, or CMD_STORE_OPTION without the option. */
 bool command_reads(const struct command *c, const struct bytes *args, uint32_t arg_count);
 
+/* Whether a server may write it into its AOF or send it to replicas; but for SELECT and MULTI. */
+bool command_is_passed_on(const struct command *c);
+
 bool command_arity_fits(const struct command *c, uint32_t arg_count);
 
 /* What Redis answers to an unknown command or subcommand, appended to *text without the '-'. */

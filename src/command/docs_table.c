@@ -366,6 +366,7 @@ const struct docs docs_table[] = {
     {"raft|promote", "node:integer", NULL},
     {"raft|remove", "node:integer", NULL},
     {"raft|replace", "node:integer address", NULL},
+    {"raft|replay", "id:integer [batch(before:integer [command(count:integer word...)...])]", NULL},
     {"raft|transfer", "[node:integer]", NULL},
     {"rename", "key#0 newkey#1", NULL},
     {"renamenx", "key#0 newkey#1", "3.2.0 equal names are no error"},

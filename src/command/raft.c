@@ -1,4 +1,4 @@
-/* raft.c -- rows of RAFT, a command of our own: the host answers it. */
+/* raft.c -- rows of RAFT, a command of our own: the host answers all but REPLAY. */
 
 #include "command/table.h"
 
@@ -27,6 +27,10 @@ static const struct command raft_subcommands[] = {
      .complexity = "O(1)", .summary = "Takes a member out of the cluster."},
     {.name = "replace", .arity = 4, .flags = HOST, .group = "cluster", .since = "7.0.0",
      .complexity = "O(N)", .summary = "Puts an empty node in a member's place."},
+    {.name = "replay", .arity = -3, .level = 12,
+     .flags = CMD_MACHINE | CMD_WRITE | CMD_DENY_OOM | CMD_ADMIN | CMD_NO_SCRIPT | CMD_NO_MULTI,
+     .group = "cluster", .since = "7.0.0", .complexity = "That of its commands.",
+     .summary = "Runs numbered commands of an import, each once."},
     {.name = "status", .arity = 2, .flags = HOST, .group = "cluster", .since = "7.0.0",
      .complexity = "O(1)", .summary = "This node's view of the cluster."},
     {.name = "transfer", .arity = -2, .flags = HOST, .group = "cluster", .since = "7.0.0",

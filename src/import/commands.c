@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "resp/resp_write.h"
+
 #define ARGUMENTS_MAX INT32_MAX /* as Redis and a node take them */
 #define ARGUMENT_SIZE_MAX ((int64_t)1 << 30)
 
@@ -61,12 +63,11 @@ bool command_next(struct input *in, struct buf *raw, char name[static COMMAND_NA
 /* What is no number is refused by the target. */
 uint32_t command_selected(struct bytes raw)
 {
-    const size_t end = raw.size - strlen("\r\n");
-    size_t begin = end;
+    struct bytes last = BYTES_NONE;
     int64_t db;
-    while (bytes_data(raw)[begin - 1] != '\n')
-        begin--;
-    return bytes_to_int64(bytes_of(bytes_data(raw) + begin, end - begin), &db) ? (uint32_t)db : 0;
+    for (size_t left = command_take_count(&raw); left > 0; left--)
+        last = command_take_word(&raw);
+    return bytes_to_int64(last, &db) ? (uint32_t)db : 0;
 }
 
 bool command_leaves_multi_open(const char *name, bool was_open)
@@ -74,12 +75,29 @@ bool command_leaves_multi_open(const char *name, bool was_open)
     return strcmp(name, "multi") == 0 || (was_open && strcmp(name, "exec") != 0);
 }
 
+bool command_is_noise(const char *name)
+{
+    return name[0] == '\0' || strcmp(name, "ping") == 0 || strcmp(name, "replconf") == 0;
+}
+
+size_t command_take_count(struct bytes *raw)
+{
+    const char *const line = raw->data, *const end = memchr(line, '\n', raw->size);
+    *raw = bytes_from(*raw, (size_t)(end + 1 - line));
+    return strtoull(line + 1, NULL, 10);
+}
+
+struct bytes command_take_word(struct bytes *raw)
+{
+    const size_t size = command_take_count(raw);
+    const struct bytes word = bytes_of(raw->data, size);
+    *raw = bytes_from(*raw, size + strlen("\r\n"));
+    return word;
+}
+
 void command_append(struct buf *to, const struct bytes *words, size_t count)
 {
     buf_printf(to, "*%zu\r\n", count);
-    for (size_t i = 0; i < count; i++) {
-        buf_printf(to, "$%zu\r\n", words[i].size);
-        buf_append_bytes(to, words[i]);
-        buf_append_string(to, "\r\n");
-    }
+    for (size_t i = 0; i < count; i++)
+        resp_bulk(to, words[i]);
 }

@@ -38,14 +38,28 @@ static void write_from(struct link *l, size_t at)
         status = redisBufferWrite(l->c, &is_written);
 }
 
-void link_send(struct link *l, const struct bytes *words, size_t count)
+/* A new request begins there. */
+static void send_from(struct link *l, size_t at)
 {
-    const size_t at = l->held.size;
     CHECK(l->count < LINK_REQUESTS_MAX);
-    command_append(&l->held, words, count);
     l->sizes[l->count++] = l->held.size - at;
     if (l->c != NULL)
         write_from(l, at);
+}
+
+void link_send(struct link *l, const struct bytes *words, size_t count)
+{
+    const size_t at = l->held.size;
+    command_append(&l->held, words, count);
+    send_from(l, at);
+}
+
+void link_send_encoded(struct link *l, struct bytes head, struct bytes rest)
+{
+    const size_t at = l->held.size;
+    buf_append_bytes(&l->held, head);
+    buf_append_bytes(&l->held, rest);
+    send_from(l, at);
 }
 
 /* NULL: the connection is lost. */
@@ -59,6 +73,8 @@ static redisReply *receive(struct link *l)
 static bool tries_again(struct link *l, redisReply *reply)
 {
     const bool helps = reply == NULL || patience_helps(reply);
+    if (reply != NULL && reply_is_error(reply, "PARTIAL"))
+        patience_renew(&l->patience);
     (void)!fail(&l->error, STATUS_IO, "%s", address_why_not(l->c, reply));
     freeReplyObject(reply);
     if (!helps || !patience_lasts(&l->patience))

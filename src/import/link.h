@@ -30,6 +30,8 @@ void link_clear(struct link *l);
 
 /* Fewer than LINK_REQUESTS_MAX are under way. */
 void link_send(struct link *l, const struct bytes *words, size_t count);
+/* The same of a request in RESP, in two parts. */
+void link_send_encoded(struct link *l, struct bytes head, struct bytes rest);
 /* Of the oldest request; the caller's. NULL: patience is over, see l->error; the link is done. */
 struct redisReply *link_reply(struct link *l);
 

@@ -7,7 +7,7 @@ libimport_a_SOURCES = %D%/address.c %D%/address.h %D%/commands.c %D%/commands.h 
 	%D%/rdb_forms.c %D%/rdb_forms.h %D%/rdb_groups.c %D%/rdb_groups.h %D%/rdb_pieces.c %D%/rdb_pieces.h
 
 bin_PROGRAMS += avow-import
-avow_import_SOURCES = %D%/main.c %D%/digest.c %D%/digest.h %D%/file_list.c %D%/file_list.h %D%/progress.c %D%/progress.h \
+avow_import_SOURCES = %D%/main.c %D%/batcher.c %D%/batcher.h %D%/digest.c %D%/digest.h %D%/file_list.c %D%/file_list.h %D%/progress.c %D%/progress.h \
 	%D%/sender.c %D%/server_info.c %D%/server_info.h %D%/source.h %D%/source_cluster.c \
 	%D%/source_files.c %D%/source_server.c %D%/target.c %D%/target.h \
 	%D%/compare.c %D%/compare.h %D%/large.c %D%/large.h %D%/link.c %D%/link.h %D%/patience.c %D%/patience.h \

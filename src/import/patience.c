@@ -30,7 +30,8 @@ bool patience_helps(const redisReply *reply)
 {
     return reply_is_error(reply, "CLUSTERDOWN") || reply_is_error(reply, "UNCERTAIN") ||
            reply_is_error(reply, "LOADING") || reply_is_error(reply, "MISCONF") ||
-           reply_is_error(reply, "BUSY ") || reply_is_error(reply, "TRYAGAIN");
+           reply_is_error(reply, "BUSY ") || reply_is_error(reply, "TRYAGAIN") ||
+           reply_is_error(reply, "PARTIAL");
 }
 
 bool patience_lasts(struct patience *p)

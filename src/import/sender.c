@@ -62,7 +62,7 @@ static bool forward_function(struct target *target, const struct buf *raw)
 
 bool command_forward(struct target *target, const struct buf *raw, const char *name)
 {
-    if (name[0] == '\0' || strcmp(name, "ping") == 0 || strcmp(name, "replconf") == 0)
+    if (command_is_noise(name))
         return true;
     if (strcmp(name, "function") == 0 && !target_is_in_multi(target))
         return forward_function(target, raw);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
+#include "import/batcher.h"
 #include "import/file_list.h"
 #include "import/source.h"
 
@@ -14,6 +15,7 @@
 struct files {
     struct file_list list;
     bool has_commands;
+    bool has_odd_commands; /* that no batch takes, as a file that was made by hand may */
 };
 
 /* redis-cli --rdb - cannot take back the mark that ends a transfer without a disk. */
@@ -35,7 +37,8 @@ static bool is_torn_end(const struct input *in, uint64_t begun, bool is_last)
 }
 
 /* target NULL: only looked through. */
-static bool read_commands(struct input *in, struct target *target, struct progress *p, bool is_last)
+static bool read_commands(struct files *f, struct input *in, struct target *target,
+                          struct progress *p, bool is_last)
 {
     struct buf raw = {0};
     char name[COMMAND_NAME_SIZE];
@@ -51,10 +54,12 @@ static bool read_commands(struct input *in, struct target *target, struct progre
         if (right && target != NULL) {
             right = command_forward(target, &raw, name);
             progress_show(p, target_done(target), in->position);
+        } else if (right && !batcher_takes(buf_bytes(&raw), name)) {
+            f->has_odd_commands = true;
         }
     }
     buf_clear(&raw);
-    return right && in->error.status == STATUS_OK;
+    return right && in->error.status == STATUS_OK && (target == NULL || target_finish(target));
 }
 
 static bool read_file(struct files *f, size_t i, struct target *target, struct progress *p,
@@ -77,7 +82,7 @@ static bool read_file(struct files *f, size_t i, struct target *target, struct p
     if (right && target != NULL && !input_at_end(&in))
         right = target_select(target, 0);
     if (right)
-        right = read_commands(&in, target, p, i + 1 == f->list.count);
+        right = read_commands(f, &in, target, p, i + 1 == f->list.count);
     if (!right)
         *e = in.error.status != STATUS_OK || target == NULL ? in.error : *target_error(target);
     input_close(&in);
@@ -109,8 +114,10 @@ bool source_files(const char *path, struct target *target, struct progress *prog
     for (size_t i = 0; right && i < f->list.count; i++)
         right = read_file(f, i, NULL, progress, e);
     right = right && may_fill(f, target, target_replaces(target), e);
-    if (right && f->has_commands)
-        target_begin_replay(target);
+    if (right && f->has_commands && !target_begin_replay(target, !f->has_odd_commands)) {
+        *e = *target_error(target);
+        right = false;
+    }
     for (size_t i = 0; right && i < f->list.count; i++)
         right = read_file(f, i, target, progress, e);
     file_list_clear(&f->list);

@@ -86,8 +86,8 @@ static bool copy_all(struct replica *r)
     struct rdb_visitor visitor = sender_visitor(&sender);
     visitor.stream_db = &r->stream_db;
     r->progress->total = r->o->cluster ? 0 : r->answer.size;
-    if (r->o->follow)
-        target_begin_replay(r->target);
+    if (r->o->follow && !target_begin_replay(r->target, true))
+        return false;
     if (!psync_read_rdb(&r->in, &r->answer, &visitor))
         return false;
     r->stream = r->in.position;

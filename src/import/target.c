@@ -3,7 +3,6 @@
 #include "import/target.h"
 
 #include <hiredis/hiredis.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,11 +11,13 @@
 #include "base/clock.h"
 #include "base/panic.h"
 #include "base/siphash.h"
+#include "import/batcher.h"
 #include "import/commands.h"
 #include "import/digest.h"
 #include "import/large.h"
 #include "import/patience.h"
 #include "import/tally.h"
+#include "resp/resp_write.h"
 
 /* Keys go over several connections: while a node makes the requests of one durable, which are as
  * many as it takes from one, the others' are on their way. */
@@ -62,6 +63,7 @@ struct target {
     uint64_t bulk_max; /* bytes of an argument that it takes */
     struct link link; /* for what is waited for, while the lanes rest */
     struct large large;
+    struct batcher batcher; /* if it is on, commands go there, not over a lane */
     struct tally tally;
     uint64_t done;
     struct patience patience;
@@ -87,16 +89,12 @@ static void begin(struct target *t, unsigned count)
 
 static void add(struct target *t, struct bytes argument)
 {
-    buf_printf(&t->request, "$%zu\r\n", argument.size);
-    buf_append_bytes(&t->request, argument);
-    buf_append_string(&t->request, "\r\n");
+    resp_bulk(&t->request, argument);
 }
 
 static void add_number(struct target *t, uint64_t number)
 {
-    char digits[24];
-    snprintf(digits, sizeof(digits), "%" PRIu64, number);
-    add(t, bytes_from_string(digits));
+    resp_bulk_int64(&t->request, (int64_t)number);
 }
 
 /* The caller has seen to room in the window. */
@@ -113,13 +111,18 @@ static bool put(struct target *t, const struct request *r, struct bytes request)
     return true;
 }
 
+static void encode_select(struct target *t, uint32_t db)
+{
+    begin(t, 2);
+    add(t, BYTES("SELECT"));
+    add_number(t, db);
+}
+
 static bool select_db(struct target *t, uint32_t db)
 {
     if (t->lane->has_selected && t->lane->selected == db)
         return true;
-    begin(t, 2);
-    add(t, BYTES("SELECT"));
-    add_number(t, db);
+    encode_select(t, db);
     t->lane->has_selected = true;
     t->lane->selected = db;
     return put(t, &(struct request){.sent = SENT_SELECT}, buf_bytes(&t->request));
@@ -388,6 +391,7 @@ bool target_begin_large(struct target *t, const struct rdb_key *key, bool *takes
 bool target_piece(struct target *t, const struct piece *piece)
 {
     t->done += piece->is_last;
+    target_keep_replaying(t); /* a value that is there is only read */
     return large_piece(&t->large, piece) || give_up(t, "a large value", t->link.error.text);
 }
 
@@ -450,18 +454,31 @@ void target_lacks_libraries(struct target *t, const char *why)
 /* Bytes of the largest argument of a whole request in RESP. */
 static uint64_t largest_argument(struct bytes request)
 {
-    uint64_t largest = 0, size = 0;
-    const char *const text = request.data, *end = memchr(text, '\n', request.size);
-    while (end != NULL && end + 1 < text + request.size) { /* "$7\r\nRESTORE\r\n" follows */
-        size = strtoull(end + 2, NULL, 10);
+    uint64_t largest = 0;
+    for (size_t left = command_take_count(&request); left > 0; left--) {
+        const size_t size = command_take_word(&request).size;
         largest = MAX(largest, size);
-        end = memchr(end + 1, '\n', (size_t)(text + request.size - end - 1));
-        end = end == NULL ? NULL : end + size + 2;
     }
     return largest;
 }
 
-void target_begin_replay(struct target *t)
+static bool give_up_commands(struct target *t)
+{
+    return give_up(t, "commands cannot be run", t->batcher.link.error.text);
+}
+
+static bool begin_batches(struct target *t, bool fits_batches)
+{
+    if (fits_batches && !batcher_begin(&t->batcher, &t->o.address))
+        return give_up_commands(t);
+    if (!t->batcher.is_on)
+        fprintf(stderr,
+                "going on without RAFT REPLAY (%s): a stall or a lost connection ends the run\n",
+                fits_batches ? t->batcher.link.error.text : "not all commands are known writes");
+    return true;
+}
+
+bool target_begin_replay(struct target *t, bool fits_batches)
 {
     struct error e = {0};
     CHECK(t->lane == t->lanes && t->lane->count == 0);
@@ -473,6 +490,7 @@ void target_begin_replay(struct target *t)
                 "the node refuses CLIENT IMPORT-SOURCE (%s); going on without: a key is lost if "
                 "its deadline passes before a command arrives that moves it\n",
                 e.text);
+    return !t->replays || begin_batches(t, fits_batches);
 }
 
 /* A write that changes nothing, whatever the key holds. Over a connection of its own, since the
@@ -485,13 +503,24 @@ void target_keep_replaying(struct target *t)
     t->sign_us = clock_boot_us();
     redisContext *c = address_connect(&t->o.address, &unheard);
     if (c != NULL && become_import_source(c, &unheard))
-        freeReplyObject(redisCommand(c, "SETRANGE avow-import 0 %s", ""));
+        freeReplyObject(t->batcher.is_on
+                            ? redisCommand(c, "RAFT REPLAY %lld 0", (long long)t->batcher.id)
+                            : redisCommand(c, "SETRANGE avow-import 0 %s", ""));
     redisFree(c);
+}
+
+static bool add_to_batch(struct target *t, struct bytes request, const char *name)
+{
+    return batcher_add(&t->batcher, request, name, t->is_in_multi) || give_up_commands(t);
 }
 
 bool target_select(struct target *t, uint32_t db)
 {
     bool right = target_keep_order(t);
+    if (t->batcher.is_on) {
+        encode_select(t, db);
+        return right && add_to_batch(t, buf_bytes(&t->request), "select");
+    }
     t->log_db = db;
     do /* a new connection forgets it */
         right = right && select_db(t, db) && target_finish(t);
@@ -518,7 +547,7 @@ bool target_command(struct target *t, struct bytes request, const char *name)
                        "proto-max-bulk-len (CONFIG SET it there)");
     if (!t->in_order && !target_keep_order(t))
         return false;
-    if (!make_room(t, WINDOW_LEFT, WINDOW_BYTES) || !renew_if_closed(t))
+    if (!t->batcher.is_on && !(make_room(t, WINDOW_LEFT, WINDOW_BYTES) && renew_if_closed(t)))
         return false;
     if (strcmp(name, "select") == 0) {
         t->lane->has_selected = false;
@@ -526,7 +555,10 @@ bool target_command(struct target *t, struct bytes request, const char *name)
     }
     t->is_in_multi = command_leaves_multi_open(name, t->is_in_multi);
     t->tally.commands++;
-    return put(t, &(struct request){.sent = SENT_COMMAND}, request);
+    if (!t->batcher.is_on)
+        return put(t, &(struct request){.sent = SENT_COMMAND}, request);
+    t->done++;
+    return add_to_batch(t, request, name);
 }
 
 bool target_is_in_multi(const struct target *t)
@@ -549,7 +581,7 @@ bool target_finish(struct target *t)
             if (!take_reply(t))
                 return false; /* nothing more is done */
     t->lane = last;
-    return true;
+    return batcher_finish(&t->batcher) || give_up_commands(t);
 }
 
 bool target_keep_order(struct target *t)
@@ -618,6 +650,7 @@ void target_free(struct target *t)
     }
     buf_clear(&t->request);
     link_clear(&t->link);
+    batcher_clear(&t->batcher);
     large_clear(&t->large);
     tally_clear(&t->tally);
     free(t);

@@ -38,13 +38,14 @@ bool target_library(struct target *t, struct bytes source);
 /* The source does not tell which it has. */
 void target_lacks_libraries(struct target *t, const char *why);
 /* Before anything is sent, if commands will follow the keys: these may move a deadline that has
- * passed by now, so the node is asked to keep what is due. If it refuses, the user is warned. */
-void target_begin_replay(struct target *t);
+ * passed by now, so the node is asked to keep what is due. If it refuses, the user is warned.
+ * fits_batches: batcher_takes() each command. */
+bool target_begin_replay(struct target *t, bool fits_batches);
 /* Now and then while commands are waited for: the node keeps what is due as long as writes come. */
 void target_keep_replaying(struct target *t);
 /* The database of the commands that follow. */
 bool target_select(struct target *t, uint32_t db);
-/* A request in RESP as it came from a log; it is not sent twice. name: as command_next(). */
+/* A request in RESP as it came from a log; it is not run twice. name: as command_next(). */
 bool target_command(struct target *t, struct bytes request, const char *name);
 bool target_is_in_multi(const struct target *t);
 void target_left_out(struct target *t, const struct rdb_key *key, const char *what);
@@ -57,7 +58,7 @@ const struct error *target_error(const struct target *t);
 bool target_replaces(const struct target *t);
 /* Commands were sent, which a second run would repeat. */
 bool target_has_replayed(const struct target *t);
-uint64_t target_done(const struct target *t); /* keys and commands with a reply */
+uint64_t target_done(const struct target *t); /* keys and commands: answered, or in a batch */
 
 /* Counts for each database and type, and what was compared. True: nothing differs, is refused or
  * left out. */

@@ -88,7 +88,7 @@ static bool ask_for_keys(struct machine *m, const struct request *r, uint32_t nu
         asked->requests[asked->count] = (uint8_t)number;
         asked->rows[asked->count++] = keyspace_ask(m->keyspace, r->db, name);
     }
-    if (command->has_patterns || (command->flags & CMD_TRY_READ))
+    if (command->has_patterns || (command->flags & CMD_TRY_READ) || is_replay(command))
         return false;
     return asked->count - before == keys.count && names.count <= 1 &&
            element.name.size <= AHEAD_NAME_MAX;

@@ -122,6 +122,10 @@ void exec_command(struct machine *m, struct exec *x, const struct request *r)
         run_local(x);
         return;
     }
+    if (is_replay(x->command)) { /* each of its commands is bounded */
+        replay_command(m, x, r);
+        return;
+    }
     struct bounded begun;
     const bool is_bounded = may_make_much(x) && bounded_begin(m, x, r, &begun);
     run_found(m, x, r);
@@ -165,7 +169,7 @@ static void run_riding_read(struct machine *m, struct exec *x, const struct requ
 /* --- the other kinds -------------------------------------------------------------------------- */
 
 /* Names that readers wait for first, whatever the backlog; then the index. */
-static void run_expire_due(const struct machine *m, struct exec *x, const struct request *r)
+static void run_expire_due(struct machine *m, struct exec *x, const struct request *r)
 {
     struct reader names;
     CHECK(r->arg_count == 2);
@@ -174,6 +178,7 @@ static void run_expire_due(const struct machine *m, struct exec *x, const struct
         return;
     if (import_source_pauses_expiry(m, keyspace_now(m->keyspace)))
         return;
+    replays_end(m);
     reader_init(&names, r->args[1]);
     while (reader_left(&names) > 0) {
         const struct due_name due = expire_read_name(&names);

@@ -99,7 +99,7 @@ void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun)
 
 void reply_over_room(struct exec *x)
 {
-    reply_errorf(x, "ERR the request was not executed: it makes more than apply-bytes-max = %llu "
+    reply_errorf(x, OVER_ROOM_TEXT " = %llu "
                  "bytes of replies and changes; all that it changed was taken back",
                  (unsigned long long)x->settings->apply_bytes_max);
 }

@@ -10,7 +10,7 @@
 #include "base/encode.h"
 #include "base/log.h"
 #include "base/panic.h"
-#include "machine/machine_internal.h"
+#include "machine/source.h"
 #include "resp/resp_read.h"
 
 #define ROW BYTES("follow")
@@ -208,77 +208,6 @@ static bool is_of_the_stream(struct bytes name)
     return false;
 }
 
-static bool select_db(const struct machine *m, const struct resp_request *r, uint8_t *selected)
-{
-    int64_t db;
-    if (r->arg_count != 2 || !bytes_to_int64(r->args[1], &db) || db < 0 ||
-        db >= keyspace_database_count(m->keyspace))
-        return false;
-    *selected = (uint8_t)db;
-    return true;
-}
-
-static bool is_known(struct machine *m, const struct resp_request *r, struct exec *x)
-{
-    const struct command *c =
-        command_at_level(command_find(r->args, (uint32_t)r->arg_count, NULL), m->level);
-    x->command = c;
-    if (c == NULL || (c->flags & CMD_NOT_YET))
-        return false;
-    if (c->flags & (CMD_WRITE | CMD_MACHINE))
-        return true;
-    /* Sources also pass on PUBLISH and PFCOUNT. They run on all nodes, as in a transaction. */
-    x->in_exec = m->level >= FEATURE_LEVEL_FOLLOWS_ALL;
-    return command_is_effect(x);
-}
-
-/* What running its commands takes. */
-struct source {
-    struct run *run;
-    struct settings settings; /* without maxmemory, which is the source's matter */
-    struct arena arena;
-    struct buf reply;
-};
-
-/* One command of the source; false: it was refused, see the reply. */
-static bool run_one(struct source *s, const struct resp_request *r)
-{
-    struct machine *m = s->run->machine;
-    const struct request request = {.kind = REQ_COMMAND, .db = m->follow.db, .user = ACL_NODE_USER,
-                                    .args = r->args, .arg_count = (uint32_t)r->arg_count};
-    struct exec x;
-    if (r->arg_count == 0 || is_of_the_stream(r->args[0]))
-        return true;
-    buf_reset(&s->reply);
-    exec_begin(m, &x, &request);
-    x.is_replayed = m->level >= FEATURE_LEVEL_FOLLOWS_ALL;
-    x.arena = &s->arena;
-    x.settings = &s->settings;
-    x.chance = s->run->chance;
-    x.reply = (struct reply){.out = &s->reply, .protocol = 2};
-    if (bytes_equal_nocase_string(r->args[0], "select")) {
-        if (select_db(m, r, &m->follow.db))
-            return true;
-        reply_error(&x, "ERR the source has more databases than this cluster ('databases')");
-    } else if (!is_known(m, r, &x)) {
-        reply_error(&x, "ERR AvowDB does not have this command");
-    } else {
-        exec_command(m, &x, &request);
-    }
-    arena_reset(&s->arena);
-    return x.reply.errors == 0;
-}
-
-static void refuse(struct exec *x, const struct resp_request *r, struct bytes error)
-{
-    const struct bytes name = r->args[0], key = r->arg_count > 1 ? r->args[1] : BYTES_NONE;
-    error.size = error.size > 3 ? error.size - 3 : 0; /* "-" ... "\r\n" */
-    reply_errorf(x, "FOLLOW the source's %.*s is refused: %.*s (its first argument: '%.*s')",
-                 (int)MIN(name.size, 32), (const char *)name.data, (int)MIN(error.size, 120),
-                 (const char *)bytes_from(error, 0).data + 1, (int)MIN(key.size, 48),
-                 (const char *)bytes_data(key));
-}
-
 static const struct resp_limits limits = {SIZE_MAX / 2, RESP_ARGS_MAX, RESP_INLINE_MAX, true};
 
 /* Up to the first that is refused: the position is where that one begins. */
@@ -286,12 +215,12 @@ static void apply(struct run *run, struct exec *x, struct bytes commands)
 {
     struct machine *m = run->machine;
     struct resp_reader reader = {0};
-    struct source source = {.run = run, .settings = *x->settings};
-    source.settings.maxmemory = 0;
+    struct source source;
+    source_begin(&source, x, (struct request){.db = m->follow.db, .user = ACL_NODE_USER});
+    source.settings.maxmemory = 0; /* the source's matter */
     if (commands.size > 0)
         m->follow.has_backlog = commands.size >= FOLLOW_BATCH_SIZE;
     m->follow.catches_up &= m->follow.has_backlog;
-    arena_init(&source.arena);
     keyspace_set_due(m->keyspace, DUE_STAYS);
     while (commands.size > 0) {
         struct resp_request r;
@@ -299,8 +228,9 @@ static void apply(struct run *run, struct exec *x, struct bytes commands)
             reply_error(x, "FOLLOW a command of the source is malformed");
             break;
         }
-        if (!run_one(&source, &r)) {
-            refuse(x, &r, buf_bytes(&source.reply));
+        if (r.arg_count > 0 && !is_of_the_stream(r.args[0]) &&
+            !source_run(&source, r.args, (uint32_t)r.arg_count)) {
+            source_tell_refusal(&source, x, "FOLLOW");
             break;
         }
         commands = bytes_from(commands, r.consumed);
@@ -309,10 +239,10 @@ static void apply(struct run *run, struct exec *x, struct bytes commands)
     keyspace_set_due(m->keyspace, DUE_IS_HIDDEN);
     if (commands.size == 0)
         reply_ok(x);
+    m->follow.db = source.request.db;
     store(m);
     resp_reader_clear(&reader);
-    arena_clear(&source.arena);
-    buf_clear(&source.reply);
+    source_end(&source);
 }
 
 static void run_reader(struct run *run, struct exec *x, const uint8_t *head)
@@ -373,10 +303,7 @@ void follow_tell_missing(struct machine *m, const struct request *r,
             continue;
         command.args = next.args;
         command.arg_count = (uint32_t)next.arg_count;
-        if (bytes_equal_nocase_string(next.args[0], "select"))
-            (void)select_db(m, &next, &command.db);
-        else
-            missing_of_command(m, &command, missing);
+        source_tell_missing(m, &command, missing);
     }
     resp_reader_clear(&reader);
 }

@@ -121,6 +121,7 @@ void machine_reload(struct machine *m)
     waiters_load(m);
     follow_load(m);
     import_source_load(m);
+    replays_load(m);
 }
 
 /* --- rows of origins -------------------------------------------------------------------------- */

@@ -12,6 +12,12 @@
 #include "machine/machine.h"
 #include "machine/waiters.h"
 
+#define REPLAYS_MAX 64 /* one more takes the place of that which has rested longest */
+
+struct replay {
+    uint64_t id, done; /* done: commands */
+};
+
 struct machine {
     struct machine_options options;
     struct keyspace *keyspace;
@@ -34,6 +40,8 @@ struct machine {
     struct function_index *functions;
     struct follow follow; /* the row, parsed */
     uint64_t imported_ms; /* the row of import_source.c; 0: there is none */
+    struct replay replays[REPLAYS_MAX]; /* the row of replay.c */
+    size_t replay_count;
     bool may_move;  /* a read runs that may go on to the log */
     bool may_store; /* or behind an entry that stores its source */
     enum read_result wants; /* READ_DONE, or READ_WANTS_...: what became of that */
@@ -114,6 +122,7 @@ bool bounded_begin(struct machine *m, struct exec *x, const struct request *r,
                    struct bounded *begun);
 /* What x changed stays and is told, or it was too much: taken back, and x is told so. */
 void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun);
+#define OVER_ROOM_TEXT "ERR the request was not executed: it makes more than apply-bytes-max"
 void reply_over_room(struct exec *x);
 
 /* --- ahead.c, missing.c, walks.c -------------------------------------------------------------- */
@@ -168,6 +177,20 @@ bool import_source_sent(const struct machine *m, const struct request *r);
 void import_source_begin(struct machine *m, const struct request *r);
 void import_source_end(struct machine *m, const struct request *r);
 bool import_source_pauses_expiry(const struct machine *m, uint64_t now_ms);
+
+/* --- replay.c --------------------------------------------------------------------------------- */
+
+bool replays_row_fits(struct bytes row);
+void replays_load(struct machine *m);
+void replays_end(struct machine *m);
+/* The other commands of the machine are those of scripts, none of them an administrator's. */
+static inline bool is_replay(const struct command *c)
+{
+    return (c->flags & (CMD_MACHINE | CMD_ADMIN)) == (CMD_MACHINE | CMD_ADMIN);
+}
+void replay_command(struct machine *m, struct exec *x, const struct request *r);
+void replay_tell_missing(struct machine *m, const struct request *r,
+                         const struct missing_rows *missing);
 
 /* --- script.c --------------------------------------------------------------------------------- */
 

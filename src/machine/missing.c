@@ -53,6 +53,8 @@ bool missing_of_command(struct machine *m, const struct request *r,
     const struct command *command = ahead_keys(m, r, &keys);
     if (command == NULL || missing_is_passed_over(command, r))
         return false;
+    if (is_replay(command) && import_source_sent(m, r)) /* not one within another */
+        replay_tell_missing(m, r, missing);
     missing_of_keys(m->keyspace, command, r, &keys, missing);
     if (command->probe != NULL) {
         struct exec x;

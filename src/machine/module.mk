@@ -1,7 +1,7 @@
 noinst_LIBRARIES += libmachine.a
 libmachine_a_SOURCES = %D%/entry.h %D%/entry.c %D%/machine.h %D%/machine_internal.h %D%/machine.c \
 	%D%/ahead.c %D%/missing.c %D%/walks.c %D%/apply.c %D%/audience.h %D%/audience.c %D%/bounded.c %D%/effects.h %D%/effects.c %D%/transaction.c %D%/parts.c \
-	%D%/follow.h %D%/follow.c %D%/import_source.c %D%/waiters.h %D%/waiters_index.c %D%/waiters.c \
+	%D%/follow.h %D%/follow.c %D%/import_source.c %D%/replay.c %D%/source.h %D%/source.c %D%/waiters.h %D%/waiters_index.c %D%/waiters.c \
 	%D%/verify.h %D%/verify_rows.h %D%/verify.c %D%/rdb_export.h %D%/rdb_export.c \
 	%D%/script.h %D%/script.c %D%/script_route.c %D%/script_call.c %D%/script_rehearsal.c \
 	%D%/script_function.c %D%/script_lua.h %D%/script_lua.c %D%/script_lua_base.c \
@@ -13,7 +13,7 @@ libmachine_a_CFLAGS = $(AM_CFLAGS) $(LUA_CFLAGS)
 
 MACHINE_TESTS = tests/unit/test_entry tests/unit/test_machine tests/unit/test_machine_same tests/unit/test_bounded \
 	tests/unit/test_waiters tests/unit/test_follow tests/unit/test_script tests/unit/test_verify \
-	tests/unit/test_effects tests/unit/test_rdb_export tests/unit/test_import_source tests/fuzz/fuzz_entry tests/fuzz/fuzz_script
+	tests/unit/test_effects tests/unit/test_rdb_export tests/unit/test_import_source tests/unit/test_replay tests/fuzz/fuzz_entry tests/fuzz/fuzz_script
 check_PROGRAMS += $(MACHINE_TESTS)
 
 tests_unit_test_entry_SOURCES = tests/unit/test_entry.c tests/unit/test.h
@@ -62,6 +62,10 @@ tests_unit_test_import_source_SOURCES = tests/unit/test_import_source.c tests/un
 	tests/unit/machine_world.c tests/unit/test.h
 tests_unit_test_import_source_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_import_source_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
+
+tests_unit_test_replay_SOURCES = tests/unit/test_replay.c tests/unit/machine_world.c
+tests_unit_test_replay_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_replay_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_verify_SOURCES = tests/unit/test_verify.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c

@@ -216,6 +216,8 @@ void raft_help(struct server *s, struct conn *c, struct exec *x)
         "    the old one's, if that has lost its directory.",
         "TRANSFER [<node>]",
         "    Hand leadership over, to the given member or to the best one.",
+        "REPLAY <id> [<before> [<count> <word> ...] ...]",
+        "    For imports: run those commands of a batch that the replay has not run yet.",
         "DIGEST",
         "    Applied index and running digest: equal on all nodes at equal indexes.",
         NULL,

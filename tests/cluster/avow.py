@@ -34,6 +34,11 @@ class Skipped(Exception):
     """The scenario needs what is not allowed here."""
 
 
+def encode(words):
+    words = [w if isinstance(w, bytes) else str(w).encode() for w in words]
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
+
+
 class Client:
     """One connection. call() returns int, bytes, None, list, or raises ReplyError."""
 
@@ -46,8 +51,7 @@ class Client:
         self.socket.close()
 
     def send(self, *words):
-        words = [w if isinstance(w, bytes) else str(w).encode() for w in words]
-        self.socket.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
+        self.socket.sendall(encode(words))
 
     def _fill(self):
         data = self.socket.recv(65536)

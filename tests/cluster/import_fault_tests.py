@@ -67,8 +67,8 @@ def a_value_that_cannot_be_compared_is_not_called_absent() -> None:
         assert "could not be compared: 1 values" in text, text
 
 
-def a_command_that_fails_within_a_transaction_is_told() -> None:
-    with Cluster(1) as cluster, Source(sources()[0], "--appendonly", "yes", "--appendfsync", "no") as source:
+def a_command_that_fails_within_a_transaction_is_told(*options: str) -> None:
+    with Cluster(1, options=options) as cluster, Source(sources()[0], "--appendonly", "yes", "--appendfsync", "no") as source:
         cluster.form()
         cluster.nodes[0].call("SET", "list", "a string")
         for words in (["MULTI"], ["INCR", "count"], ["RPUSH", "list", 1], ["EXEC"]):
@@ -87,8 +87,8 @@ def a_source_that_closes_idle_connections_is_followed_to_the_end() -> None:
         assert cluster.nodes[0].call("GET", "last") == b"1"
 
 
-def a_node_may_restart_or_close_connections_while_the_source_is_quiet() -> None:
-    with Cluster(1, options=["--timeout", "1"]) as cluster, Source(sources()[0], *BACKLOG) as source:
+def a_node_may_restart_or_close_connections_while_the_source_is_quiet(*options: str) -> None:
+    with Cluster(1, options=["--timeout", "1", *options]) as cluster, Source(sources()[0], *BACKLOG) as source:
         cluster.form()
         node = cluster.nodes[0]
 
@@ -107,6 +107,11 @@ def a_node_may_restart_or_close_connections_while_the_source_is_quiet() -> None:
             node.start()
         assert node.call("EVAL", "redis.call('SELECT', 12) return redis.call('LRANGE', 1, 0, -1)", 0) == [b"x", b"y"]
         assert node.call("FCALL", "twice", 0, 21) == 42
+
+
+def failures_and_restarts_are_handled_without_batches_too() -> None:
+    a_command_that_fails_within_a_transaction_is_told("--feature-level", "11")
+    a_node_may_restart_or_close_connections_while_the_source_is_quiet("--feature-level", "11")
 
 
 def serve_keys_that_end(listener: socket.socket, payload: bytes) -> None:
@@ -196,5 +201,5 @@ def a_wrong_file_of_users_is_named_before_a_key_is_sent() -> None:
 TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
          a_copy_outlasts_a_lost_majority, a_copy_outlasts_a_restart_of_its_node, a_value_that_cannot_be_compared_is_not_called_absent,
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
-         a_node_may_restart_or_close_connections_while_the_source_is_quiet,
+         a_node_may_restart_or_close_connections_while_the_source_is_quiet, failures_and_restarts_are_handled_without_batches_too,
          a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing]

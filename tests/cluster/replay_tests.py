@@ -226,7 +226,7 @@ def all_that_a_source_passes_on_is_followed() -> None:
             node.call("REPLICAOF", "NO", "ONE")
             copy.form()
             copy.nodes[0].call("FLUSHALL")
-            run_import(source.file("appendonlydir"), "--to", url_of(copy))
+            assert "RAFT REPLAY" not in run_import(source.file("appendonlydir"), "--to", url_of(copy))
             for client in (Client(node.address), Client(copy.nodes[0].address)):
                 wait_until(lambda: lasting_values(client) == lasting_values(source.client), "the values differ", 10)
                 assert client.call("FCALL", "twice", 0, 21) == 42

@@ -449,6 +449,21 @@ static void the_rows_of_evictions_and_of_a_source_are_fetched(void **state)
     end(&w, NULL, 0);
 }
 
+static void the_rows_of_a_replay_are_fetched(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    const struct bytes args[] = {BYTES("RAFT"), BYTES("REPLAY"), BYTES("1"), BYTES("0"),
+                                 BYTES("3"),    BYTES("DEL"),    BYTES("a"), BYTES("c")};
+    begin(&w);
+    sw_raise_level(&w, FEATURE_LEVEL_MAX);
+    turns(&w);
+    shard_write_own(w.shard, &(struct request){REQ_COMMAND, REQUEST_IMPORTED, .args = args,
+                                               .arg_count = ARRAY_COUNT(args)});
+    assert_int_equal(fetched_rows(&w), 2);
+    end(&w, NULL, 0);
+}
+
 /* How many of the 10 rows of an entry went to threads. */
 static uint32_t fetched_of_entry(struct sw_world *w)
 {
@@ -668,6 +683,7 @@ int main(void)
         cmocka_unit_test(all_rows_of_a_backlog_are_fetched_a_few_entries_ahead),
         cmocka_unit_test(cold_keys_expire_some_at_a_time_and_are_fetched_first),
         cmocka_unit_test(the_rows_of_evictions_and_of_a_source_are_fetched),
+        cmocka_unit_test(the_rows_of_a_replay_are_fetched),
         cmocka_unit_test(threads_read_only_while_reads_sleep),
         cmocka_unit_test(behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop),
         cmocka_unit_test(who_left_while_his_row_was_read_is_not_answered),
