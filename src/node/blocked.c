@@ -224,6 +224,10 @@ static void end(struct shard *s, struct blocked *b)
         end_read(s, b);
         return;
     }
+    if (b->ends && shard_deadline(s, 0) > s->now_us) { /* slow commands have taken its time */
+        set_due(s, b, shard_deadline(s, 0));
+        return;
+    }
     if (b->ends && b->record.slot != NULL)
         refuse_unconfirmed(s, b);
     if (b->record.slot != NULL)

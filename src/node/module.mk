@@ -11,7 +11,7 @@ libnode_a_SOURCES += %D%/phases.h %D%/shard.h %D%/shard_internal.h %D%/shard.c %
 	%D%/propose.c %D%/apply_loop.c %D%/backlog.c %D%/relay.h %D%/relay.c %D%/reads.c %D%/cold.c %D%/long_reads.c %D%/fetch.c %D%/rehearse.c %D%/read_ahead.c %D%/prepare.c %D%/expiry.c %D%/eviction.c %D%/flush.c %D%/purge.c %D%/shrink.c %D%/install.c %D%/blocked.c
 
 NODE_TESTS = tests/unit/test_shard tests/unit/test_shard_random tests/unit/test_blocked tests/unit/test_relay tests/unit/test_room \
-	tests/unit/test_lives tests/unit/test_install tests/unit/test_backlog
+	tests/unit/test_lives tests/unit/test_install tests/unit/test_backlog tests/unit/test_timeouts
 check_PROGRAMS += $(NODE_TESTS)
 NODE_LIBS = libnode.a libraft.a $(MACHINE_LIBS)
 
@@ -94,6 +94,10 @@ tests_unit_test_backlog_SOURCES = tests/unit/test_backlog.c tests/unit/shard_wor
 	tests/unit/shard_world.c tests/unit/test.h
 tests_unit_test_backlog_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_backlog_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
+
+tests_unit_test_timeouts_SOURCES = tests/unit/test_timeouts.c tests/unit/shard_world.c
+tests_unit_test_timeouts_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_timeouts_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_lives_SOURCES = tests/unit/test_lives.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h

@@ -491,7 +491,7 @@ void propose_seal_anew(struct shard *s)
  * the time of all begins anew with each batch that is settled. */
 static uint64_t deadline(const struct shard *s, const struct record *record)
 {
-    return MAX(shard_deadline(s, record), s->settled_us + s->o.quorum_wait_ms * 1000);
+    return shard_deadline(s, MAX(record->since_us, s->settled_us));
 }
 
 static void refuse_all(struct shard *s, struct batch *b)

@@ -193,6 +193,7 @@ static void defer(struct shard *s, struct batch **later, const struct request *r
     if (*later == NULL)
         *later = batch_new(&s->pool);
     note_owner(s, record->slot->owner);
+    record->since_us = s->now_us; /* it may have waited for the disk, or behind other reads */
     batch_add(&s->pool, *later, r, record);
     record->slot = NULL;
     s->due_waiting++;
@@ -447,17 +448,18 @@ static bool run_queue(struct shard *s, struct queue *q, enum run_mode mode, stru
     return true;
 }
 
-void reads_run(struct shard *s)
+bool reads_run(struct shard *s)
 {
     struct budget budget = {.reads = READS_PER_TURN, .end_us = s->now_us + READ_BUDGET_US};
     if (s->read_stale != NULL) {
         if (!run_batch(s, s->read_stale, RUN_STALE, &budget))
-            return;
+            return true;
         batch_free(&s->pool, s->read_stale);
         s->read_stale = NULL;
     }
     if (run_queue(s, &s->read_again, RUN_AGAIN, &budget) && run_cold(s, &budget))
         run_queue(s, &s->read_ready, RUN_READY, &budget);
+    return budget.reads < READS_PER_TURN;
 }
 
 /* --- time is over ----------------------------------------------------------------------------- */
@@ -469,9 +471,14 @@ static uint32_t waiting_from(const struct batch *b)
 
 /* What waits for an index that comes with a snapshot, or after a long backlog, would wait for all
  * of it. */
+static bool refuses_reads(const struct shard *s)
+{
+    return s->service == SERVICE_LOADING || s->backlog.is_behind;
+}
+
 static uint64_t read_deadline(const struct shard *s, const struct record *record)
 {
-    return s->service == SERVICE_LOADING || s->backlog.is_behind ? 0 : shard_deadline(s, record);
+    return refuses_reads(s) ? 0 : shard_deadline(s, record->since_us);
 }
 
 static void refuse_late(struct shard *s, struct batch *b)
@@ -519,8 +526,11 @@ void reads_timeouts(struct shard *s)
     refuse_late_open(s, &s->read_open);
     refuse_late_open(s, &s->read_round);
     for (struct queue_node *at = queue_first(&s->read_ready); at != NULL;
-         at = queue_next(&s->read_ready, at))
-        refuse_late(s, container_of(at, struct batch, node));
+         at = queue_next(&s->read_ready, at)) {
+        struct batch *b = container_of(at, struct batch, node);
+        if (b->index > s->applied_index || refuses_reads(s)) /* else it only waits for its turn */
+            refuse_late(s, b);
+    }
     if (s->due_waiting > 0) {
         refuse_late_due(s, &s->unsealed);
         refuse_late_due(s, &s->sealed);

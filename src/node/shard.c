@@ -18,6 +18,7 @@
 #define QUIET_ENTRIES_MAX 256 /* applied without waking consensus: well below UNAPPLIED_MAX */
 #define QUIET_BYTES_MAX ((size_t)1 << 20)
 
+#define SLOW_SHARE 10 /* of quorum-wait-ms makes a turn slow: a request takes several turns */
 #define QUORUM_WAIT_MS 5000
 #define FLUSH_LOG_BYTES ((uint64_t)256 << 20)
 #define FLUSH_INTERVAL_MS 60000
@@ -142,9 +143,9 @@ bool shard_mail(struct shard *s, const struct consensus_mail *mail)
     return mailbox_send(s->o.outbox, mail);
 }
 
-uint64_t shard_deadline(const struct shard *s, const struct record *record)
+uint64_t shard_deadline(const struct shard *s, uint64_t since_us)
 {
-    return record->since_us + s->o.quorum_wait_ms * 1000;
+    return MAX(since_us, s->slow_until_us) + s->o.quorum_wait_ms * 1000;
 }
 
 void shard_time_out(struct shard *s, struct record *record, const char *what, const char *outcome)
@@ -341,6 +342,14 @@ static uint64_t due_us(const struct shard *s)
     return due;
 }
 
+/* Commands have run in this turn. A node that is behind gives its requests up in time. */
+static void note_slow_commands(struct shard *s)
+{
+    const uint64_t now_us = s->o.clock.boot_us(s->o.clock.context);
+    if (now_us - s->now_us >= s->o.quorum_wait_ms * 1000 / SLOW_SHARE && !s->backlog.is_behind)
+        s->slow_until_us = now_us;
+}
+
 uint64_t shard_turn(struct shard *s)
 {
     s->now_us = s->o.clock.boot_us(s->o.clock.context);
@@ -357,12 +366,15 @@ uint64_t shard_turn(struct shard *s)
     reads_close(s);
 
     const uint64_t applied_before = s->applied_index;
-    reads_run(s); /* what may run on the state as it is need not wait for what came later */
+    /* What may run on the state as it is need not wait for what came later. */
+    bool has_read = reads_run(s);
     purge_before_apply(s);
     apply_loop_run(s);
     install_turn(s);
     backlog_turn(s);
-    reads_run(s);
+    has_read |= reads_run(s);
+    if (has_read || s->applied_index != applied_before)
+        note_slow_commands(s);
     eviction_turn(s);
     if (s->applied_index != applied_before) { /* that may have opened the window, or the term */
         s->purging = true;

@@ -158,6 +158,7 @@ struct shard {
     uint32_t sealed_count;
     uint64_t sealed_requests, sealed_bytes;
     uint64_t next_number, settled_number, settled_us;
+    uint64_t slow_until_us; /* when slow commands last ended: shard_deadline() */
     uint64_t batch_max, paced_us; /* pace.h; since when there is such a limit */
     uint64_t own_apply_us;        /* of our last batch */
     uint64_t pressed_us;   /* since when the cache is full of changes; NEVER: it is not */
@@ -254,8 +255,8 @@ bool shard_mail(struct shard *s, const struct consensus_mail *mail);
 void shard_refuse(struct shard *s, struct record *record, const char *error);
 /* By the error "<what> within <quorum-wait-ms> ms, <outcome>". */
 void shard_time_out(struct shard *s, struct record *record, const char *what, const char *outcome);
-/* When a record has waited for as long as anybody may. */
-uint64_t shard_deadline(const struct shard *s, const struct record *record);
+/* Of a wait for a majority. It begins anew behind slow commands: the loop heard no answer then. */
+uint64_t shard_deadline(const struct shard *s, uint64_t since_us);
 
 /* --- propose.c -------------------------------------------------------------------------------- */
 
@@ -297,7 +298,7 @@ void reads_answer(struct shard *s, const struct shard_mail *mail);
 void reads_leader_changed(struct shard *s);
 void reads_timeouts(struct shard *s);
 void reads_close(struct shard *s);
-void reads_run(struct shard *s);
+bool reads_run(struct shard *s); /* false: there were none */
 void reads_entry_applied(struct shard *s, struct batch *b); /* b->due may run again */
 void reads_entry_lost(struct shard *s, struct batch *b);    /* b->due waits in vain */
 uint64_t reads_due_us(const struct shard *s);
