@@ -191,9 +191,9 @@ static bool lacks_rows(struct shard *s)
     return next->missing_rows > 0;
 }
 
-void apply_loop_run(struct shard *s)
+void apply_loop_run(struct shard *s, uint64_t reads_us)
 {
-    const uint64_t end_us = s->now_us + APPLY_BUDGET_US;
+    const uint64_t end_us = s->now_us + MAX(APPLY_BUDGET_US, 2 * reads_us);
     /* Without a cache every row presses: then a flush follows the whole turn (§6.3), not each
      * entry, or a node that has to catch up would wait for a flush per entry. */
     const bool by_turn = s->o.cache_bytes == 0;

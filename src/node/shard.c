@@ -18,7 +18,7 @@
 #define QUIET_ENTRIES_MAX 256 /* applied without waking consensus: well below UNAPPLIED_MAX */
 #define QUIET_BYTES_MAX ((size_t)1 << 20)
 
-#define SLOW_SHARE 10 /* of quorum-wait-ms makes a turn slow: a request takes several turns */
+#define SLOW_TURNS 10 /* a turn is slow if so many fill quorum-wait-ms; a request needs fewer */
 #define QUORUM_WAIT_MS 5000
 #define FLUSH_LOG_BYTES ((uint64_t)256 << 20)
 #define FLUSH_INTERVAL_MS 60000
@@ -342,12 +342,22 @@ static uint64_t due_us(const struct shard *s)
     return due;
 }
 
-/* Commands have run in this turn. A node that is behind gives its requests up in time. */
-static void note_slow_commands(struct shard *s)
+/* So far. */
+static uint64_t turn_us(const struct shard *s)
 {
-    const uint64_t now_us = s->o.clock.boot_us(s->o.clock.context);
-    if (now_us - s->now_us >= s->o.quorum_wait_ms * 1000 / SLOW_SHARE && !s->backlog.is_behind)
-        s->slow_until_us = now_us;
+    return s->o.clock.boot_us(s->o.clock.context) - s->now_us;
+}
+
+/* Commands have run in this turn. A node that is behind gives its requests up in time; so does one
+ * whose reads are confirmed while nothing is committed. */
+static void note_slow_commands(struct shard *s, bool has_applied)
+{
+    const uint64_t took_us = turn_us(s);
+    if (has_applied || queue_is_empty(&s->sealed))
+        s->slow_turns = 0;
+    if (took_us >= s->o.quorum_wait_ms * 1000 / SLOW_TURNS && !s->backlog.is_behind &&
+        s->slow_turns++ < SLOW_TURNS)
+        s->slow_until_us = s->now_us + took_us;
 }
 
 uint64_t shard_turn(struct shard *s)
@@ -368,13 +378,12 @@ uint64_t shard_turn(struct shard *s)
     const uint64_t applied_before = s->applied_index;
     /* What may run on the state as it is need not wait for what came later. */
     bool has_read = reads_run(s);
+    const uint64_t reads_us = has_read && s->committed_count > 0 ? turn_us(s) : 0;
     purge_before_apply(s);
-    apply_loop_run(s);
+    apply_loop_run(s, reads_us);
     install_turn(s);
     backlog_turn(s);
     has_read |= reads_run(s);
-    if (has_read || s->applied_index != applied_before)
-        note_slow_commands(s);
     eviction_turn(s);
     if (s->applied_index != applied_before) { /* that may have opened the window, or the term */
         s->purging = true;
@@ -396,6 +405,8 @@ uint64_t shard_turn(struct shard *s)
     shrink_turn(s);
     read_ahead_of_warming(s);
     cache_turn(s->cache);
+    if (has_read || s->applied_index != applied_before)
+        note_slow_commands(s, s->applied_index != applied_before);
     arena_reset(&s->arena);
     return due_us(s);
 }

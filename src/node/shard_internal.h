@@ -159,6 +159,7 @@ struct shard {
     uint64_t sealed_requests, sealed_bytes;
     uint64_t next_number, settled_number, settled_us;
     uint64_t slow_until_us; /* when slow commands last ended: shard_deadline() */
+    uint64_t slow_turns;    /* while a batch waits and no entry is applied */
     uint64_t batch_max, paced_us; /* pace.h; since when there is such a limit */
     uint64_t own_apply_us;        /* of our last batch */
     uint64_t pressed_us;   /* since when the cache is full of changes; NEVER: it is not */
@@ -278,7 +279,8 @@ void propose_free_all(struct shard *s);
 /* --- apply_loop.c ----------------------------------------------------------------------------- */
 
 void apply_take(struct shard *s, const struct shard_mail *mail);
-void apply_loop_run(struct shard *s);
+/* It gets as much of the turn as reads have taken: else they would leave the node behind. */
+void apply_loop_run(struct shard *s, uint64_t reads_us);
 void apply_host(const struct exec_host *exec, struct machine_host *host);
 bool apply_is_due(const struct shard *s);
 void apply_free_all(struct shard *s);

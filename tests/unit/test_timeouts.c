@@ -50,6 +50,21 @@ static void confirmed_reads_wait_for_their_turn(void **state)
     }
 }
 
+static void apply_keeps_up_beside_slow_reads(void **state)
+{
+    (void)state;
+    w.on_done = take_time;
+    for (size_t i = 0; i < ARRAY_COUNT(requests); i++)
+        sw_read(&w, &requests[i], "GET k");
+    while (!requests[ARRAY_COUNT(requests) - 1].done) {
+        const uint64_t mailed = w.commit;
+        for (int entries = 0; entries < 20; entries++)
+            sw_raise_level(&w, FEATURE_LEVEL_MAX);
+        sw_round(&w);
+        assert_int_equal(w.applied, mailed);
+    }
+}
+
 /* A write, a read and the end of a BLPOP wait for a majority meanwhile. */
 static void run_a_slow_command(void)
 {
@@ -89,6 +104,25 @@ static void a_lost_majority_is_still_told_behind_it(void **state)
     assert_non_null(strstr(sw_reply(&requests[2]), "-UNCERTAIN"));
 }
 
+/* Heartbeats are answered, and no disk takes the entry. */
+static void slow_reads_do_not_keep_a_write_waiting_for_ever(void **state)
+{
+    (void)state;
+    w.on_done = take_time;
+    sw_write(&w, &requests[0], "INCR n");
+    for (int i = 0; i < 12; i++) {
+        sw_request_clear(&slow);
+        slow = (struct sw_request){0};
+        for (sw_read(&w, &slow, "GET k"); !slow.done; w.now_us += 1000) {
+            sw_turn(&w);
+            sw_receive(&w, 100);
+            if (w.read_count > 0)
+                sw_answer(&w, SW_OK);
+        }
+    }
+    assert_non_null(strstr(sw_reply(&requests[0]), "-UNCERTAIN"));
+}
+
 static void a_read_may_wait_for_the_disk_and_then_for_an_expiry(void **state)
 {
     (void)state;
@@ -110,8 +144,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(confirmed_reads_wait_for_their_turn),
+        TEST(apply_keeps_up_beside_slow_reads),
         TEST(a_slow_command_costs_others_time_and_no_error),
         TEST(a_lost_majority_is_still_told_behind_it),
+        TEST(slow_reads_do_not_keep_a_write_waiting_for_ever),
         TEST(a_read_may_wait_for_the_disk_and_then_for_an_expiry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
