@@ -22,7 +22,6 @@
 #define BATCH_SIZE_MAX ((size_t)64 << 20) /* a larger transaction of the source becomes several */
 #define REQUEST_SIZE_MAX ((size_t)1000 << 20) /* what an entry can hold, with some room */
 #define ACK_US 1000000
-#define SILENCE_US 60000000 /* a source sends PING every ten seconds */
 #define SPOOL_RESERVES 4 /* times disk-reserve stay free: the node refuses writes below 2 or 3 */
 
 /* What the node says first. */
@@ -233,7 +232,7 @@ static bool rest(struct follower *f, bool in_multi)
     }
     if (poll(&leader, 1, 0) != 0)
         return stop(f, "%s", "the node ended the connection");
-    return wait_for_more(f) || clock_boot_us() - f->heard_us < SILENCE_US ||
+    return wait_for_more(f) || clock_boot_us() - f->heard_us < PSYNC_SILENCE_US ||
            stop(f, "%s", "the source has said nothing for a minute");
 }
 

@@ -11,6 +11,7 @@
 
 #define PSYNC_ID_SIZE 40
 #define PSYNC_MARK_SIZE 40 /* which ends an RDB of unknown size */
+#define PSYNC_SILENCE_US 60000000 /* a source sends PING every ten seconds */
 
 struct redisContext;
 

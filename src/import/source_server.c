@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "command/rdb.h"
+#include "import/patience.h"
 #include "import/psync.h"
 #include "import/rdb_pieces.h"
 #include "import/source.h"
@@ -36,7 +37,7 @@ struct replica {
     struct psync answer;
     uint64_t stream; /* position of the input there */
     uint32_t stream_db; /* selected there */
-    uint64_t acked_us;
+    uint64_t acked_us, heard_us;
     bool has_expiretime;      /* PEXPIRETIME; before 7.0 there was PTTL alone */
 };
 
@@ -134,21 +135,80 @@ static bool is_quiet(const struct replica *r)
     return r->in.ahead.size == 0 && poll(&p, 1, 1000) <= 0;
 }
 
+/* Over a new connection, for what follows offset. False: e says why. */
+static bool ask_again(struct replica *r, const char *id, uint64_t offset, struct error *e)
+{
+    const struct psync_question question = {id, offset, spool_default_dir(), SPOOL_RESERVE};
+    input_close(&r->in);
+    spool_forget(&r->answer.spool);
+    redisFree(r->c);
+    *e = (struct error){0};
+    r->answer.is_full = false;
+    r->c = address_connect(&r->o->address, e);
+    if (r->c != NULL && psync_ask(r->c, &question, &r->in, &r->answer, e))
+        return true;
+    if (e->status == STATUS_OK)
+        *e = r->in.error;
+    return false;
+}
+
+/* Goes on behind the last whole command, as long as the source has what was written since. */
+static bool reconnect(struct replica *r, struct patience *patience, uint64_t offset)
+{
+    const struct psync before = r->answer;
+    struct error e = r->in.error;
+    bool is_back = false;
+    if (!target_finish(r->target))
+        return false;
+    fprintf(stderr, "%s; connecting again\n", e.text);
+    while (!is_back && patience_lasts(patience)) {
+        patience_pause();
+        target_keep_replaying(r->target);
+        is_back = ask_again(r, before.id, offset, &e);
+        if (r->answer.is_full)
+            return stop(r, "%s", "the source no longer has what was written while the connection "
+                        "was lost: it has restarted, or its repl-backlog-size is too small");
+        if (is_asked_to_end)
+            break;
+    }
+    r->stream = r->in.position;
+    return is_back || stop(r, "the connection to the source is lost: %s", e.text);
+}
+
+/* One command, if it comes within a second. */
+static bool follow_on(struct replica *r, struct patience *patience, struct buf *raw)
+{
+    char name[COMMAND_NAME_SIZE];
+    const uint64_t offset = applied(r);
+    const bool is_silent = is_quiet(r);
+    if (is_silent && clock_boot_us() - r->heard_us < PSYNC_SILENCE_US)
+        return true;
+    if (is_silent)
+        input_fail(&r->in, "nothing has come for a minute");
+    const bool has_command = !is_silent && command_next(&r->in, raw, name);
+    if (has_command || is_silent)
+        patience_renew(patience);
+    const bool right =
+        has_command ? command_forward(r->target, raw, name) : reconnect(r, patience, offset);
+    r->heard_us = clock_boot_us();
+    return right;
+}
+
 /* Until it is asked to end; then to where the source was at that moment. */
 static bool follow(struct replica *r)
 {
     struct buf raw = {0};
-    char name[COMMAND_NAME_SIZE];
+    struct patience patience = {0};
     uint64_t end = UINT64_MAX, there = 0;
     bool right = target_select(r->target, r->stream_db);
     fprintf(stderr, "the copy is complete; following what is written (end with Ctrl-C)\n");
+    r->heard_us = clock_boot_us();
     while (right && (end == UINT64_MAX || applied(r) < end)) {
         acknowledge(r);
         target_keep_replaying(r->target);
         if (is_asked_to_end && end == UINT64_MAX)
             right = source_offset(r, &end);
-        if (right && !is_quiet(r))
-            right = command_next(&r->in, &raw, name) && command_forward(r->target, &raw, name);
+        right = right && follow_on(r, &patience, &raw);
         if (right && r->in.ahead.size == 0)
             right = target_finish(r->target);
         progress_show(r->progress, target_done(r->target), 0);

@@ -243,6 +243,13 @@ bool spool_has_more(const struct spool_end *end)
     return poll(&more, 1, 0) > 0;
 }
 
+void spool_forget(struct spool_end *end)
+{
+    if (end->is_ahead != NULL)
+        munmap((void *)end->is_ahead, sizeof(*end->is_ahead));
+    end->is_ahead = NULL;
+}
+
 /* Not /tmp, which is often memory. */
 const char *spool_default_dir(void)
 {

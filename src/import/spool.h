@@ -43,5 +43,7 @@ enum status spool_open(const struct spool_options *options, int fd, struct spool
                        struct error *e) MUST_CHECK;
 /* Whether a read would not have to wait for the source. */
 bool spool_has_more(const struct spool_end *end);
+/* Frees all but the descriptor; it may never have been opened. */
+void spool_forget(struct spool_end *end);
 
 #endif

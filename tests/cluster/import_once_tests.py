@@ -1,12 +1,18 @@
-"""import_once_tests.py -- avow-import runs each command of an AOF or a stream once, whatever happens to the cluster."""
+"""import_once_tests.py -- avow-import runs each command of an AOF or a stream once, whatever happens to its connections."""
 from __future__ import annotations
 
+import contextlib
+import select
+import signal
+import socket
+import socketserver
+import threading
 import time
 from pathlib import Path
-from typing import Iterable, Sequence
+from typing import Iterable, Iterator, Sequence
 
 from avow import Client, Cluster, encode
-from follow_tests import BACKLOG, wait_until
+from follow_tests import BACKLOG, told_by, wait_until
 from import_tests import Source, check_same, run_import, sources, url_of
 from replay_tests import following
 
@@ -37,6 +43,48 @@ def followed_commands_run_once_through_stalls_and_kills() -> None:
                 cluster.wait_writable(30)
         check_same(source.client, cluster)
         cluster.check_equal()
+
+
+@contextlib.contextmanager
+def breaking_relay(source: Source, size: int) -> Iterator[str]:
+    """Its URL. Each connection ends behind so many bytes of the source."""
+    def relay(near: socket.socket, *_: object) -> None:
+        left = size
+        with socket.create_connection(source.address) as far, contextlib.suppress(ConnectionError):
+            while left > 0 and (data := (ready := select.select([near, far], [], [])[0][0]).recv(left)):
+                (near if ready is far else far).sendall(data)
+                left -= len(data) if ready is far else 0
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), relay) as server:
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield "redis://%s:%d" % server.server_address
+        server.shutdown()
+
+
+def a_stream_goes_on_where_its_connection_broke() -> None:
+    """Within commands and transactions, and in any database."""
+    for program in sources():
+        with Cluster(1) as cluster, Source(program, *BACKLOG) as source, breaking_relay(source, 30011) as url:
+            cluster.form()
+            with following(source, cluster, url):
+                for _ in range(5):
+                    source.client.call("EVAL", PUSHES, 0)
+            check_same(source.client, cluster)
+            stats = dict(line.split(":") for line in told_by(source, "INFO", "stats").split() if ":" in line)
+            assert stats["sync_full"] == "1" and int(stats["sync_partial_ok"]) >= 9, stats
+
+
+def a_stream_with_a_gap_is_not_followed_on() -> None:
+    with Cluster(1) as cluster, Source(sources()[0], *BACKLOG, "--repl-backlog-size", "16kb") as source:
+        cluster.form()
+        with following(source, cluster, status=1, says="repl-backlog-size is too small") as process:
+            process.send_signal(signal.SIGSTOP)
+            source.client.call("CLIENT", "KILL", "TYPE", "replica")
+            for _ in range(5):
+                source.client.call("EVAL", PUSHES, 0)
+            process.send_signal(signal.SIGCONT)
+        assert cluster.nodes[0].call("EXISTS", "count") == 0
 
 
 def a_followed_transaction_is_seen_whole_or_not_at_all() -> None:
@@ -86,4 +134,5 @@ def commands_go_one_by_one_where_batches_cannot_be_used() -> None:
 
 TESTS = [followed_commands_run_once_through_stalls_and_kills, a_followed_transaction_is_seen_whole_or_not_at_all,
          a_log_ends_at_its_refused_command_or_open_transaction, commands_that_together_make_too_much_for_one_entry_all_run,
-         commands_go_one_by_one_where_batches_cannot_be_used]
+         commands_go_one_by_one_where_batches_cannot_be_used, a_stream_goes_on_where_its_connection_broke,
+         a_stream_with_a_gap_is_not_followed_on]

@@ -22,16 +22,16 @@ DIGESTS = ["IFDEQ", "IFDNE"]  # Redis 8.8 answers a wrong one twice
 
 
 @contextlib.contextmanager
-def following(source: Source, cluster: Cluster) -> Iterator[subprocess.Popen[str]]:
+def following(source: Source, cluster: Cluster, url: str = "", status: int = 0, says: str = "") -> Iterator[subprocess.Popen[str]]:
     """avow-import has the copy; in the end it comes to where the source is."""
-    command = [IMPORT, source.url(), "--to", url_of(cluster), "--follow"]
+    command = [IMPORT, url or source.url(), "--to", url_of(cluster), "--follow"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
         try:
             assert any("the copy is complete" in line for line in process.stdout)
             yield process
             process.send_signal(signal.SIGINT)
             told = process.communicate(timeout=60)[0]
-            assert process.returncode == 0, told
+            assert process.returncode == status and says in told, told
         finally:
             process.kill()
 
