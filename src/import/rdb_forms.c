@@ -9,6 +9,7 @@
 /* With Redis's default settings a node has 8 KiB in a list, and 100 entries in a stream. */
 #define LIST_NODES 16
 #define STREAM_NODES 32
+#define COUNTED_HEAD_MAX 17 /* bytes of a head and its count */
 
 /* A stream's tail: facts, groups of { name, facts, pending, consumers of { name, times, ids } }. */
 static const struct form FORMS[] = {
@@ -196,6 +197,21 @@ static uint16_t version_for(uint8_t type)
            : type >= RDB_HASH_TIMED ? RDB_VERSION_TIMED
            : type > RDB_STREAM_2    ? 11
                                     : RDB_VERSION;
+}
+
+/* The last node of a list or stream is left out: it may hold a single element. */
+uint64_t form_elements(struct bytes payload)
+{
+    const struct form *form = form_of(*bytes_data(payload));
+    struct input in;
+    uint64_t count = 0;
+    if (form == NULL || form->item == NULL)
+        return 0;
+    input_attach(&in, -1, "a value");
+    buf_append(&in.ahead, bytes_data(payload) + 1, MIN(payload.size - 1, COUNTED_HEAD_MAX));
+    const bool has_items = form_skip(&in, form->head) && form_read_length(&in, &count) && count > 0;
+    input_close(&in);
+    return has_items ? MIN(count - 1, payload.size) * (PIECE_ELEMENTS / form->piece_items) : 0;
 }
 
 struct bytes form_seal(struct buf *payload)

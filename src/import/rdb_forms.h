@@ -27,6 +27,9 @@ bool form_read_length(struct input *in, uint64_t *length);
 bool form_skip(struct input *in, const char *form);
 bool form_skip_value(struct input *in, const struct form *form);
 
+/* The work of restoring a value, in elements, as its count tells it; 0 for one without items. */
+uint64_t form_elements(struct bytes payload);
+
 /* Appends the footer to a type and its value, and returns the whole. */
 struct bytes form_seal(struct buf *payload);
 

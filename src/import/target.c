@@ -16,6 +16,7 @@
 #include "import/digest.h"
 #include "import/large.h"
 #include "import/patience.h"
+#include "import/rdb_forms.h"
 #include "import/tally.h"
 #include "resp/resp_write.h"
 
@@ -24,6 +25,9 @@
 #define LANES 4
 #define LANE_REQUESTS 1024
 #define LANE_BYTES ((size_t)8 << 20)
+/* Other clients wait behind what is under way, and a node pays by the element: so one counts as
+ * this many bytes. */
+#define ELEMENT_BYTES (LANE_BYTES / 2 / PIECE_ELEMENTS)
 #define WINDOW 4096 /* requests of a connection without a reply */
 #define WINDOW_BYTES ((size_t)32 << 20)
 #define SAMPLE 64            /* one key of so many is compared */
@@ -38,7 +42,7 @@ struct request {
     bool again;     /* it may have been executed already */
     bool was_there; /* DUMP: the key was there before us */
     uint64_t pauses;   /* of the target, when it was sent */
-    size_t size;       /* as it was sent */
+    size_t size;       /* as it was sent, and ELEMENT_BYTES */
 };
 
 /* One connection. */
@@ -107,7 +111,9 @@ static bool put(struct target *t, const struct request *r, struct bytes request)
     *waiting = *r;
     waiting->pauses = t->pauses;
     waiting->size = request.size;
-    t->lane->bytes += request.size;
+    if (r->sent == SENT_RESTORE)
+        waiting->size += form_elements(r->key.payload) * ELEMENT_BYTES;
+    t->lane->bytes += waiting->size;
     return true;
 }
 

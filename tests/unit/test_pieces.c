@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/prng.h"
+#include "import/rdb_forms.h"
 #include "import/rdb_pieces.h"
 #include "machine/verify.h"
 #include "machine_world.h"
@@ -104,6 +105,26 @@ static void below_its_level_the_option_is_refused(void **state)
     run(&w, "SET from x");
     assert_begins(append(dump("from"), 0), "-ERR this option is there when all members");
     assert_string_equal(run(&w, "EXISTS to"), ":0\r\n");
+}
+
+static void a_payload_tells_about_how_many_elements_it_has(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 1000; i++) {
+        char line[32];
+        snprintf(line, sizeof(line), "HSET hash %d v", i);
+        run(&w, line);
+        run(&w, "XADD stream * f v");
+    }
+    assert_in_range(form_elements(dump("hash")), 990, 1000);
+    run(&w, "HEXPIRE hash 100 FIELDS 1 7");
+    assert_in_range(form_elements(dump("hash")), 990, 1000);
+    assert_in_range(form_elements(dump("stream")), 500, 2000);
+    run(&w, "XADD short * f v");
+    run(&w, "SET string value");
+    assert_int_equal(form_elements(dump("short")), 0);
+    assert_int_equal(form_elements(dump("string")), 0);
+    assert_int_equal(form_elements(bytes_of(dump("hash").data, 3)), 0);
 }
 
 /* --- cutting ---------------------------------------------------------------------------------- */
@@ -260,6 +281,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_piece_is_added_only_at_its_place, begin, end),
         cmocka_unit_test_teardown(below_its_level_the_option_is_refused, end),
+        cmocka_unit_test_setup_teardown(a_payload_tells_about_how_many_elements_it_has, begin, end),
         cmocka_unit_test_setup_teardown(pieces_make_the_value_that_they_were_cut_from, begin, end),
         cmocka_unit_test_setup_teardown(a_short_stream_with_much_pending_is_cut_too, begin, end),
         cmocka_unit_test_setup_teardown(whatever_is_appended_the_state_stays_sound, begin, end),
