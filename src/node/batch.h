@@ -64,6 +64,7 @@ struct batch {
     uint32_t late;              /* the first so many were told that their time is over */
     uint32_t asked;             /* and of so many the keys are on their way to the processor */
     uint32_t missing;           /* a bit for each of these, from the next on: it may lack rows */
+    uint64_t unfinished_us;     /* since when it is left over from a turn; 0: it is not */
     /* cold.c */
     bool is_cold, is_stale;
     uint32_t missing_rows, tries; /* being fetched; for the next read */

@@ -6,13 +6,14 @@
  *                                      run as what is ready; others went on meanwhile
  *
  * So no connection sees a later state before an earlier one (§3.10), and none waits for another's
- * rows. */
+ * rows. Reads that take long to run go the same way, and their connections take turns. */
 
 #include "node/shard_internal.h"
 
 #include "base/panic.h"
 
 #define WALKS_AHEAD 64 /* reads of one connection */
+#define SLOW_US 20000  /* a batch that is not done after so long is split by connection */
 
 static struct batch **chain_of(struct shard *s, const void *owner)
 {
@@ -90,19 +91,21 @@ bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struc
         return b->missing_rows > 0;
     }
     struct batch *cold = find(s, record->slot->owner);
-    if (cold == NULL && !lacks_rows)
+    const bool is_slow = b->unfinished_us != 0 && s->now_us - b->unfinished_us >= SLOW_US &&
+                         record->slot->owner != NULL;
+    if (cold == NULL && !lacks_rows && !is_slow)
         return false;
     const bool is_new = cold == NULL;
     if (is_new)
         cold = begin(s, record->slot->owner, b == s->read_stale);
     if (lacks_rows)
         fetch_or_rehearse(s, r, record, cold);
-    if (is_new && cold->missing_rows == 0) { /* they were at hand */
+    if (is_new && cold->missing_rows == 0 && !is_slow) { /* they were at hand */
         cold_end(s, cold);
         return false;
     }
     if (is_new)
-        queue_push_back(&s->cold, &cold->node);
+        queue_push_back(cold->missing_rows > 0 ? &s->cold : &s->cold_ready, &cold->node);
     cold->clock_ms = MAX(cold->clock_ms, b->clock_ms);
     batch_add(&s->pool, cold, r, record);
     record->slot = NULL;
@@ -122,7 +125,7 @@ struct batch *cold_hold(struct shard *s, const void *owner)
     return b;
 }
 
-void cold_fetched(struct shard *s, struct batch *b)
+void cold_line_up(struct shard *s, struct batch *b)
 {
     queue_remove(&b->node);
     queue_push_back(&s->cold_ready, &b->node);

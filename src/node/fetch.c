@@ -167,7 +167,7 @@ void fetch_arrived(struct shard *s, struct awaited awaited)
         return;
     CHECK(*awaited.rows > 0);
     if (--*awaited.rows == 0 && awaited.reads != NULL)
-        cold_fetched(s, awaited.reads);
+        cold_line_up(s, awaited.reads);
 }
 
 static void done(struct job *job)

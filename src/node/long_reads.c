@@ -40,7 +40,7 @@ static void work(struct job *job)
 static void release_later(struct long_job *j)
 {
     if (j->later != NULL && --j->later->missing_rows == 0)
-        cold_fetched(j->shard, j->later);
+        cold_line_up(j->shard, j->later);
     j->later = NULL;
 }
 

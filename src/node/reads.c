@@ -275,6 +275,11 @@ struct budget {
     uint64_t end_us;
 };
 
+static struct budget budget_from(uint64_t now_us)
+{
+    return (struct budget){.reads = READS_PER_TURN, .end_us = now_us + READ_BUDGET_US};
+}
+
 static bool spend(struct shard *s, struct budget *budget)
 {
     if (budget->reads == 0)
@@ -430,6 +435,7 @@ static bool run_cold(struct shard *s, struct budget *budget)
             note_read(s, b);
             cold_end(s, b);
         } else if (b->missing_rows == 0) {
+            cold_line_up(s, b);
             return false;
         }
     }
@@ -440,8 +446,11 @@ static bool run_queue(struct shard *s, struct queue *q, enum run_mode mode, stru
 {
     struct batch *b;
     while ((b = first_of(q)) != NULL && b->index <= s->applied_index) {
-        if (!run_batch(s, b, mode, budget))
+        if (!run_batch(s, b, mode, budget)) {
+            if (b->unfinished_us == 0)
+                b->unfinished_us = s->now_us;
             return false;
+        }
         note_read(s, b);
         batch_free(&s->pool, b);
     }
@@ -450,16 +459,20 @@ static bool run_queue(struct shard *s, struct queue *q, enum run_mode mode, stru
 
 bool reads_run(struct shard *s)
 {
-    struct budget budget = {.reads = READS_PER_TURN, .end_us = s->now_us + READ_BUDGET_US};
+    struct budget budget = budget_from(s->now_us);
     if (s->read_stale != NULL) {
         if (!run_batch(s, s->read_stale, RUN_STALE, &budget))
             return true;
         batch_free(&s->pool, s->read_stale);
         s->read_stale = NULL;
     }
-    if (run_queue(s, &s->read_again, RUN_AGAIN, &budget) && run_cold(s, &budget))
-        run_queue(s, &s->read_ready, RUN_READY, &budget);
-    return budget.reads < READS_PER_TURN;
+    if (!run_queue(s, &s->read_again, RUN_AGAIN, &budget))
+        return true;
+    const bool is_spent = !run_cold(s, &budget);
+    if (is_spent) /* the other connections have their turn all the same */
+        budget = budget_from(s->o.clock.boot_us(s->o.clock.context));
+    run_queue(s, &s->read_ready, RUN_READY, &budget);
+    return is_spent || budget.reads < READS_PER_TURN;
 }
 
 /* --- time is over ----------------------------------------------------------------------------- */

@@ -388,7 +388,7 @@ bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struc
                 bool lacks_rows);
 /* Later reads of a connection wait as for one row more. NULL for no connection. */
 struct batch *cold_hold(struct shard *s, const void *owner);
-void cold_fetched(struct shard *s, struct batch *b); /* all rows that it waited for */
+void cold_line_up(struct shard *s, struct batch *b); /* it lacks no rows: behind the others */
 struct batch *cold_next(struct shard *s);            /* to be run; NULL: none */
 void cold_end(struct shard *s, struct batch *b);     /* all of it is answered */
 void cold_free_all(struct shard *s);

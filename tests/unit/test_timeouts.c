@@ -50,6 +50,30 @@ static void confirmed_reads_wait_for_their_turn(void **state)
     }
 }
 
+/* Two long pipelines, then a lone read in their batch, and one in a later batch. */
+static void connections_take_turns_and_each_keeps_its_order(void **state)
+{
+    (void)state;
+    enum { PIPELINE = 199, LONE = 2 * PIPELINE };
+    static const char owners[4];
+    w.on_done = take_time;
+    for (size_t i = 0; i < ARRAY_COUNT(requests); i++) {
+        requests[i].slot.owner = &owners[i / PIPELINE + (i > LONE)];
+        sw_read(&w, &requests[i], "GET k");
+        while (i >= LONE && !requests[i].done) {
+            w.now_us += 1000;
+            sw_round(&w);
+        }
+    }
+    assert_true(requests[0].done && requests[PIPELINE].done);
+    assert_false(requests[PIPELINE / 2].done || requests[PIPELINE + PIPELINE / 2].done);
+    while (!requests[PIPELINE - 1].done || !requests[LONE - 1].done) {
+        sw_round(&w);
+        for (size_t i = 1; i < LONE; i++)
+            assert_true(i == PIPELINE || requests[i - 1].done || !requests[i].done);
+    }
+}
+
 static void apply_keeps_up_beside_slow_reads(void **state)
 {
     (void)state;
@@ -144,6 +168,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(confirmed_reads_wait_for_their_turn),
+        TEST(connections_take_turns_and_each_keeps_its_order),
         TEST(apply_keeps_up_beside_slow_reads),
         TEST(a_slow_command_costs_others_time_and_no_error),
         TEST(a_lost_majority_is_still_told_behind_it),
