@@ -199,6 +199,7 @@ static void info_memory(struct server *s, struct buf *to)
     percent(to, "used_memory_dataset_perc", MIN(memory.dataset, memory.used), memory.used);
     number(to, "used_memory_row_cache", memory.cache);
     number(to, "used_memory_row_cache_dirty", memory.dirty);
+    number(to, "used_memory_row_windows", memory.windows);
     number(to, "total_system_memory", system);
     human(to, "total_system_memory_human", system);
     info_scripts(s, to);

@@ -133,6 +133,7 @@ static void metrics_memory(struct server *s, struct buf *to)
     gauge(to, "avow_memory_clients_bytes", memory.clients, "Buffers of connections.");
     gauge(to, "avow_row_cache_bytes", memory.cache, "Rows in the row cache.");
     gauge(to, "avow_row_cache_dirty_bytes", memory.dirty, "Of them, not flushed yet.");
+    gauge(to, "avow_row_windows_bytes", memory.windows, "Ordered copies of flushed rows.");
     gauge(to, "avow_row_cache_limit_bytes", (uint64_t)s->config.cache_size,
           "The setting cache-size.");
     counter(to, "avow_row_cache_hits_total", memory.hits, "Rows found in the row cache.");

@@ -91,7 +91,7 @@ static void forget_all(struct cache *c)
         c->cut->is_orphan = true;
     c->cut = NULL;
     gaps_clear(&c->gaps);
-    cache_drop_windows(c);
+    cache_free_windows(c);
     c->bytes = c->dirty_bytes = c->frozen_bytes = 0;
     c->hand = 0;
     c->fresh_version = UINT64_MAX;
@@ -120,8 +120,6 @@ void cache_reset(struct cache *c, struct kv *kv)
 
 void cache_resize(struct cache *c, size_t size_bytes)
 {
-    if (size_bytes != c->size_bytes)
-        cache_drop_windows(c);
     c->size_bytes = size_bytes;
 }
 
@@ -628,12 +626,13 @@ void cache_turn(struct cache *c)
         cache_warm_some(c);
     evict(c);
     give_buckets_back(c);
+    cache_trim_windows(c);
 }
 
 bool cache_has_slices(const struct cache *c)
 {
     return (c->cut != NULL && c->cut->is_ingested) || is_sweeping(c) ||
-           has_spare_buckets(c) || c->warmth == WARM_READING;
+           has_spare_buckets(c) || c->warmth == WARM_READING || cache_has_spare_windows(c);
 }
 
 size_t cache_unflushed_bytes(const struct cache *c)
@@ -660,6 +659,7 @@ void cache_stats(const struct cache *c, struct cache_stats *stats)
         .dirty_rows = c->level.dirty_count,
         .dirty_bytes = c->dirty_bytes,
         .frozen_bytes = c->frozen_bytes,
+        .window_bytes = cache_window_bytes(c),
         .size_bytes = c->size_bytes,
         .ranges = cache_urgent_ranges(c),
     };

@@ -138,7 +138,7 @@ struct cache_cursor {
     } image;
     enum direction direction;
     bool inclusive;            /* key itself may be next */
-    bool is_small, is_large, is_last, skips_store, has_image;
+    bool is_small, is_large, is_last, skips_store, has_image, has_windows;
     bool below_is_set, below_is_valid, below_is_taken; /* it stands on what was given last */
     uint64_t below_passed;     /* deleted rows in the store on the way to where below stands */
     uint64_t below_steps;      /* the same of its last move; gaps take nothing off */
@@ -159,7 +159,7 @@ void cache_cursor_open(struct cache *c, struct cache_cursor *cursor, struct byte
 /* Said of a cursor that was just opened, with both bounds: the rows within them are few. What the
  * store has of them is kept together, for the next walk within the same bounds. */
 void cache_cursor_expect_few(struct cache_cursor *cursor);
-/* Or: they are many, and live. Those where walks begin often are kept (kv/kv_windows.h). */
+/* Or: they are many, and live. Those that walks come by are kept (kv/kv_windows.h). */
 void cache_cursor_expect_many(struct cache_cursor *cursor);
 /* Or: nobody will read what the store has of them again. */
 void cache_cursor_expect_end(struct cache_cursor *cursor);
@@ -179,6 +179,9 @@ void cache_cursor_note_last(struct cache_cursor *cursor);
 bool cache_cursor_stored_key(const struct cache_cursor *cursor, struct bytes *key);
 /* The next row, borrowed until the next step; false at the end. */
 bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct bytes *value);
+/* Passes up to count rows that come before stop (empty: any), as far as that needs no look at
+ * each. Returns how many: often none, and on each node another number. */
+uint64_t cache_cursor_leap(struct cache_cursor *cursor, uint64_t count, struct bytes stop);
 void cache_cursor_close(struct cache_cursor *cursor);
 
 /* The rows that begin with one of prefixes (size:4 bytes ...), as they are now. NULL: more than
@@ -267,6 +270,7 @@ struct cache_stats {
     uint64_t passed; /* deleted rows that walks came over, here and in the store */
     uint64_t gaps_passed; /* stretches of them that took one step */
     size_t rows, bytes, dirty_rows, dirty_bytes, frozen_bytes, size_bytes;
+    size_t window_bytes; /* beside bytes */
     size_t ranges; /* that should be flushed soon: of cache_del_range(), or very many */
 };
 void cache_stats(const struct cache *c, struct cache_stats *stats);

@@ -15,7 +15,6 @@
 
 #define GROUP_KEY offsetof(struct group, key)
 #define AHEAD 6 /* rows that a walk prefetches: they lie all over the memory */
-#define WINDOWS_SHARE 32 /* they take this part of the cache's size, beside it */
 #define ROW_KEY offsetof(struct row, key)
 
 static struct level *level_at(struct cache *c, int i)
@@ -366,27 +365,18 @@ static void below_step(struct cache_cursor *cursor)
                                                          : kv_iterator_prev(cursor->below));
 }
 
-void cache_drop_windows(struct cache *c)
-{
-    kv_windows_free(c->windows);
-    c->windows = NULL;
-}
-
 /* NULL: it uses none. */
 static struct kv_windows *windows_of(const struct cache_cursor *cursor)
 {
     struct cache *c = cursor->cache;
     const bool is_for_one_read = c->size_bytes == 0 || c->record != NULL;
-    if (!cursor->is_large || is_for_one_read)
-        return NULL;
-    if (c->windows == NULL)
-        c->windows = kv_windows_new(c->kv, c->size_bytes / WINDOWS_SHARE);
-    return c->windows;
+    return !cursor->is_large || is_for_one_read ? NULL : cache_windows(c);
 }
 
-static struct kv_iterator *iterate(const struct cache_cursor *cursor, struct kv_range range)
+static struct kv_iterator *iterate(struct cache_cursor *cursor, struct kv_range range)
 {
     struct kv_windows *windows = windows_of(cursor);
+    cursor->has_windows = windows != NULL;
     if (windows != NULL)
         return kv_windows_iterate(windows, range);
     return (cursor->is_last ? kv_iterate_once : kv_iterate)(cursor->cache->kv, range);
@@ -678,12 +668,44 @@ static bool pauses(const struct cache_cursor *cursor)
     return cursor->steps_max > 0 && cursor->steps >= MAX(cursor->steps_max, 2 * again);
 }
 
+static bool has_ranges(const struct cache_cursor *cursor)
+{
+    const struct cache *c = cursor->cache;
+    return c->range_epoch > c->clean_epoch &&
+           ranges_touch(&c->ranges, buf_bytes(&cursor->lower), buf_bytes(&cursor->upper));
+}
+
+/* Within a window, and up to the next dirty row, there is nothing to merge. */
+uint64_t cache_cursor_leap(struct cache_cursor *cursor, uint64_t count, struct bytes stop)
+{
+    if (!cursor->has_windows || !cursor->below_is_taken || cursor->steps_max > 0 ||
+        has_ranges(cursor))
+        return 0;
+    for (int i = 0; i < 2; i++) {
+        const struct row *row = has_passed_level(cursor, i) ? NULL : peek(cursor, i);
+        if (row != NULL && (stop.size == 0 || is_nearer(cursor, row_key(row), stop)))
+            stop = row_key(row);
+    }
+    const uint32_t rows = kv_windows_leap(cursor->below, cursor->direction == FORWARD, count, stop);
+    if (rows > 0) {
+        keep_place(cursor, kv_iterator_key(cursor->below));
+        cursor->below_passed = cursor->below_steps = 0;
+        cursor->steps += rows;
+    }
+    return rows;
+}
+
 bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct bytes *value)
 {
     if (is_next_in_image(cursor)) {
         cursor->image.at++;
         *key = cursor->place = below_key(cursor);
         *value = below_value(cursor);
+        return true;
+    }
+    if (cache_cursor_leap(cursor, 1, BYTES_NONE) > 0) {
+        *key = cursor->place;
+        *value = value_of(cursor, NULL);
         return true;
     }
     struct stretch s = stretch_from(cursor);

@@ -107,6 +107,7 @@ struct cache {
     bool has_tentative_ranges;
     uint64_t ingest_epoch;  /* images of this epoch or before are stale; 0: none was ingested */
     struct kv_windows *windows; /* of the store since the last ingest; NULL: none yet */
+    struct kv_windows *stale_windows; /* of before, until their last slice is freed */
     struct gaps gaps;       /* between rows that can be seen, in any source */
     uint64_t fresh_version; /* items of this version on are not in the store */
     enum { WARM_NOT_YET, WARM_READING, WARM, WARM_NEVER } warmth; /* WARM: the notes count */
@@ -134,7 +135,13 @@ struct cache {
     uint64_t hits, misses, evictions, passed;
 };
 
-void cache_drop_windows(struct cache *c);
+/* cache_windows.c */
+struct kv_windows *cache_windows(struct cache *c);
+void cache_drop_windows(struct cache *c); /* the store has changed; they are freed in slices */
+void cache_free_windows(struct cache *c);
+void cache_trim_windows(struct cache *c); /* a slice */
+bool cache_has_spare_windows(const struct cache *c);
+size_t cache_window_bytes(const struct cache *c);
 
 static inline bool row_is_dirty(const struct cache *c, const struct row *row)
 {

@@ -460,7 +460,7 @@ uint64_t object_rank(struct object *o, uint8_t space, struct bytes subkey)
     uint64_t rank = p.before;
     object_seek(o, &cursor, space, p.lower, FORWARD);
     while (object_next(&cursor, &other, &nothing) && bytes_compare(other, subkey) < 0)
-        rank++;
+        rank += 1 + object_leap(&cursor, UINT64_MAX, subkey);
     object_cursor_close(&cursor);
     return rank;
 }
@@ -469,6 +469,7 @@ static void skip(struct object_cursor *cursor, uint64_t count, struct bytes *sub
 {
     struct bytes value;
     for (; count > 0; count--) {
+        count -= object_leap(cursor, count - 1, BYTES_NONE);
         const bool is_there = object_next(cursor, subkey, &value);
         CHECK(is_there);
     }

@@ -210,6 +210,7 @@ void object_random(struct object *o, uint8_t space, struct prng *chance, struct 
         object_seek_hash(o, &cursor, space, prng_below(chance, HASHES));
     uint64_t steps = 1 + prng_below(chance, counts ? o->count : RANDOM_AFTER_SEEK);
     for (int ends = 0; steps > 0;) {
+        steps -= object_leap(&cursor, steps - 1, BYTES_NONE);
         if (object_next(&cursor, subkey, value)) {
             steps--;
             continue;

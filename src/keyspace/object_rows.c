@@ -410,6 +410,17 @@ bool rows_cursor_next(struct object_cursor *cursor, struct bytes *subkey, struct
     return true;
 }
 
+uint64_t object_leap(struct object_cursor *cursor, uint64_t count, struct bytes stop)
+{
+    struct object *o = cursor->object;
+    if (cursor->packed || !cursor->rows.has_windows || o->hides_due)
+        return 0;
+    const struct bytes key = stop.size == 0 ? stop : row_key(o, cursor->space, stop);
+    const uint64_t rows = cache_cursor_leap(&cursor->rows, count, key);
+    o->keyspace->touched += rows;
+    return rows;
+}
+
 /* Not by object_next(), which scripts pay for: nodes differ in what they have in memory. */
 void object_load(struct object *o, uint8_t space, struct bytes from, enum direction direction,
                  uint64_t count)

@@ -118,6 +118,8 @@ void rows_put_plain(struct object *o, uint8_t space, struct bytes subkey, struct
 void rows_del_plain(struct object *o, uint8_t space, struct bytes subkey);
 
 void rows_seek(struct object *o, struct object_cursor *cursor, struct bytes from);
+/* As cache_cursor_leap(), of any cursor; stop is a subkey. Charged as so many steps. */
+uint64_t object_leap(struct object_cursor *cursor, uint64_t count, struct bytes stop);
 void rows_seek_hash(struct object *o, struct object_cursor *cursor, uint64_t hash);
 uint64_t rows_place_hash(const struct object_cursor *cursor); /* of the row where a walk paused */
 bool rows_cursor_next(struct object_cursor *cursor, struct bytes *subkey, struct bytes *value);

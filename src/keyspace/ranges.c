@@ -86,3 +86,9 @@ struct range *ranges_find(const struct ranges *ranges, struct bytes key, uint64_
     }
     return NULL;
 }
+
+bool ranges_touch(const struct ranges *ranges, struct bytes lower, struct bytes upper)
+{
+    const size_t count = count_up_to(ranges, upper);
+    return count > 0 && bytes_compare(lower, ranges->all[count - 1].reach) < 0;
+}

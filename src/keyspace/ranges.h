@@ -34,5 +34,7 @@ void ranges_clear(struct ranges *ranges);
 /* A range that covers key, of an epoch from first to last; NULL: there is none. */
 struct range *ranges_find(const struct ranges *ranges, struct bytes key, uint64_t first,
                           uint64_t last);
+/* Whether one of any epoch covers a key from lower to upper, both included. */
+bool ranges_touch(const struct ranges *ranges, struct bytes lower, struct bytes upper);
 
 #endif

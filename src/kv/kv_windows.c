@@ -1,5 +1,4 @@
-/* kv_windows.c -- see kv_windows.h. A walk goes on from an edge, the place just before a key:
- * forward to that key or a later one, backward to an earlier one. */
+/* kv_windows.c -- see kv_windows.h. */
 
 #include "kv/kv_windows.h"
 
@@ -8,20 +7,21 @@
 #include "base/crc32c.h"
 #include "base/panic.h"
 #include "kv/kv_backend.h"
-#include "kv/kv_window.h"
+#include "kv/kv_window_set.h"
 
-#define WINDOWS_MAX 2048
-#define PLACES 1024                      /* whose seeks are counted */
-#define HOT_SEEKS 4                      /* earn a window, which costs about as much as they did */
+#define PLACES 1024 /* whose seeks are counted */
+#define HOT_SEEKS 4 /* earn a window, which costs about as much as they did */
+#define SEEK_ROWS (WINDOW_ROWS / HOT_SEEKS)
+#define COPY_ROWS_MIN 8 /* smaller windows cost more than they save */
+#define COPY_EVERY 17 /* seeks, without room; a prime, so that the walks of a command take turns */
 #define ROW_BYTES_MAX (WINDOW_BYTES / 8) /* of larger rows too few would fit */
 /* Deleted rows that earn an empty one. window_read() counts their older versions too. */
 #define EMPTY_ROWS (KV_NEAR_ROWS / 4)
 
 struct kv_windows {
     struct kv *kv;
-    size_t bytes, bytes_max;
-    size_t count, hand, walks;
-    struct window *sorted[WINDOWS_MAX]; /* no two overlap */
+    struct window_set set;
+    size_t walks, seeks;
     struct place {
         uint32_t hash, seeks;
     } places[PLACES];
@@ -39,13 +39,22 @@ struct walk {
     uint32_t steps; /* of below since then */
     uint64_t passed;
     struct buf edge;
+    bool forward;         /* of the last seek of below */
+    struct window *ahead; /* where the walk leaves below again; NULL: nowhere */
+    struct window_draft draft;
+    enum {
+        COPY_NONE,
+        COPY_SEEK, /* dropped unless it comes to COPY_ROWS_MIN */
+        COPY_ROWS,
+        COPY_DELETED, /* kept even without rows */
+    } copy;
 };
 
 struct kv_windows *kv_windows_new(struct kv *kv, size_t bytes_max)
 {
     struct kv_windows *all = xcalloc(1, sizeof(*all));
     all->kv = kv;
-    all->bytes_max = bytes_max;
+    window_set_init(&all->set, bytes_max);
     return all;
 }
 
@@ -54,93 +63,30 @@ void kv_windows_free(struct kv_windows *all)
     if (all == NULL)
         return;
     CHECK(all->walks == 0);
-    for (size_t i = 0; i < all->count; i++)
-        window_unref(all->sorted[i]);
+    window_set_clear(&all->set);
     free(all);
 }
 
 size_t kv_windows_bytes(const struct kv_windows *all)
 {
-    return all->bytes;
+    return all->set.bytes;
 }
 
-/* --- the windows ------------------------------------------------------------------------------ */
-
-/* The bound of a range is below where a walk from edge goes first. */
-static bool is_below(struct bytes bound, struct bytes edge, bool forward)
+void kv_windows_resize(struct kv_windows *all, size_t bytes_max)
 {
-    return bytes_compare(bound, edge) < (forward ? 1 : 0);
+    all->set.bytes_max = bytes_max;
+    window_set_trim(&all->set);
 }
 
-/* How many windows end so. */
-static size_t count_below(const struct kv_windows *all, struct bytes edge, bool forward)
+static bool is_within(struct kv_range range, struct bytes edge, bool forward)
 {
-    size_t low = 0, high = all->count;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (is_below(all->sorted[middle]->range.to, edge, forward))
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return window_is_below(range.from, edge, forward) && !window_is_below(range.to, edge, forward);
 }
 
-static struct window *find(const struct kv_windows *all, struct bytes edge, bool forward)
+/* Where a walk comes into it. */
+static struct bytes entry_of(struct kv_range range, bool forward)
 {
-    const size_t at = count_below(all, edge, forward);
-    if (at == all->count || !is_below(all->sorted[at]->range.from, edge, forward))
-        return NULL;
-    return all->sorted[at];
-}
-
-/* By the clock algorithm. */
-static void make_room(struct kv_windows *all)
-{
-    while (all->count == WINDOWS_MAX || (all->count > 0 && all->bytes > all->bytes_max)) {
-        all->hand %= all->count;
-        struct window **at = &all->sorted[all->hand], *w = *at;
-        if (w->is_used) {
-            w->is_used = false;
-            all->hand++;
-            continue;
-        }
-        memmove(at, at + 1, (--all->count - all->hand) * sizeof(struct window *));
-        all->bytes -= w->bytes;
-        window_unref(w);
-    }
-}
-
-/* The part of bounds around an edge, itself in no window, that no window has. */
-static struct kv_range free_part(const struct kv_windows *all, struct kv_range bounds,
-                                 struct bytes edge, bool forward)
-{
-    const size_t n = count_below(all, edge, forward);
-    struct window *const *at = &all->sorted[n];
-    if (n > 0 && bytes_compare(at[-1]->range.to, bounds.from) > 0)
-        bounds.from = at[-1]->range.to;
-    if (n < all->count && bytes_compare(at[0]->range.from, bounds.to) < 0)
-        bounds.to = at[0]->range.from;
-    return bounds;
-}
-
-static void insert(struct kv_windows *all, struct window *w)
-{
-    const size_t n = count_below(all, w->range.from, true);
-    struct window **at = &all->sorted[n];
-    memmove(at + 1, at, (all->count++ - n) * sizeof(struct window *));
-    *at = w;
-    w->is_used = true;
-    all->bytes += w->bytes;
-    make_room(all);
-}
-
-static void add_window(struct kv_windows *all, struct kv_range bounds, struct bytes edge,
-                       bool forward)
-{
-    struct window *w = window_read(all->kv, free_part(all, bounds, edge, forward), edge, forward);
-    if (w != NULL) /* who needs rows that cannot be read will meet the error */
-        insert(all, w);
+    return forward ? range.from : range.to;
 }
 
 /* --- which places are hot --------------------------------------------------------------------- */
@@ -162,7 +108,24 @@ static void set_seeks(struct kv_windows *all, uint32_t hash, uint32_t seeks)
     all->places[hash % PLACES] = (struct place){hash, seeks};
 }
 
-static void count_seek(struct walk *w, struct bytes edge, bool forward)
+/* From edge to the next window at most; small ones give way. */
+static void read_window(struct walk *w, struct bytes edge, bool forward)
+{
+    const struct window *ahead = window_set_ahead(&w->all->set, edge, forward);
+    struct kv_range bounds = w->range;
+    if (ahead != NULL && is_within(ahead->range, edge, forward))
+        return;
+    if (ahead != NULL && (ahead->count == 0 || ahead->count >= SEEK_ROWS) &&
+        is_within(bounds, entry_of(ahead->range, forward), forward))
+        *(forward ? &bounds.to : &bounds.from) = entry_of(ahead->range, forward);
+    struct window *window = window_read(w->all->kv, bounds, edge, forward);
+    if (window != NULL) /* who needs rows that cannot be read will meet the error */
+        window->is_used = true;
+    window_set_add(&w->all->set, window);
+}
+
+/* true: the place has earned a window. */
+static bool count_seek(struct walk *w, struct bytes edge, bool forward)
 {
     const struct bytes key = w->is_on_row_below ? kv_iterator_key(w->below) : w->range.to;
     const size_t value_size = w->is_on_row_below ? kv_iterator_value(w->below).size : 0;
@@ -174,21 +137,94 @@ static void count_seek(struct walk *w, struct bytes edge, bool forward)
     if (before > 0)
         set_seeks(w->all, from, w->seeks);
     if (w->seeks > 0 || edge.size + key.size + value_size > ROW_BYTES_MAX)
-        return;
-    add_window(w->all, w->range, edge, forward);
+        return false;
+    read_window(w, edge, forward);
     /* Who looks back mostly does so from a key that rises, such as an id. */
-    if (!forward && !bytes_equal(edge, w->range.to) && find(w->all, edge, true) == NULL)
-        add_window(w->all, w->range, edge, true);
+    if (!forward && !bytes_equal(edge, w->range.to))
+        read_window(w, edge, true);
+    return true;
 }
 
-/* Who reads a queue in long steps would use each window once. */
-static void leave_row(struct walk *w)
+/* To where the next walk of a queue will ask the database: at this one's last row, or behind its
+ * copy. */
+static void pass_seeks_on(struct walk *w, struct bytes last)
 {
-    if (w->is_on_row_below && w->steps > 0 && w->steps < WINDOW_ROWS / HOT_SEEKS)
-        set_seeks(w->all, place_of(kv_iterator_key(w->below)), w->seeks);
+    if (w->steps > 0)
+        set_seeks(w->all, place_of(last), w->seeks);
+    if (w->copy == COPY_ROWS && w->forward && last.size <= ROW_BYTES_MAX)
+        set_seeks(w->all, crc32c(0, last), w->seeks);
+}
+
+/* --- copies of what a walk reads -------------------------------------------------------------- */
+
+/* Evictions leave less than one window free. */
+static bool has_room(const struct kv_windows *all)
+{
+    return all->set.bytes + 2 * WINDOW_BYTES <= all->set.bytes_max;
+}
+
+static void keep(struct walk *w, struct window *window)
+{
+    if (window != NULL)
+        window->is_used = w->copy == COPY_DELETED;
+    window_set_add(&w->all->set, window);
+    w->copy = COPY_NONE;
+}
+
+static void copy_row(struct walk *w, struct bytes key, struct bytes value)
+{
+    const bool is_small = key.size + value.size <= ROW_BYTES_MAX;
+    if (is_small && window_draft_add(&w->draft, key, value))
+        return;
+    window_edge_behind(&w->edge, key, !w->forward);
+    const bool is_of_use = w->copy == COPY_DELETED || (w->copy == COPY_ROWS && w->draft.count > 0);
+    keep(w, is_of_use ? window_up_to(&w->draft, buf_bytes(&w->edge)) : NULL);
+    if (!has_room(w->all))
+        return;
+    w->copy = COPY_ROWS;
+    if (!is_small)
+        window_edge_behind(&w->edge, key, w->forward);
+    window_draft_begin(&w->draft, buf_bytes(&w->edge), w->forward);
+    if (is_small)
+        window_draft_add(&w->draft, key, value);
+}
+
+static void forget_ahead(struct walk *w)
+{
+    window_unref(w->ahead);
+    w->ahead = NULL;
+}
+
+static void end_copy(struct walk *w)
+{
+    keep(w, w->copy >= COPY_ROWS ? window_of_rows(&w->draft) : NULL);
+    forget_ahead(w);
+}
+
+/* After each move of below. true: it has come to a window, and the walk goes on from w->edge. */
+static bool meets_window(struct walk *w)
+{
+    if (w->copy == COPY_NONE && w->ahead == NULL)
+        return false;
+    const struct bytes end =
+        w->ahead != NULL ? entry_of(w->ahead->range, w->forward) : entry_of(w->range, !w->forward);
+    if (w->is_on_row_below) {
+        const struct bytes key = kv_iterator_key(w->below);
+        if (w->ahead == NULL || window_is_below(end, key, true) != w->forward) {
+            if (w->copy != COPY_NONE)
+                copy_row(w, key, kv_iterator_value(w->below));
+            return false;
+        }
+    } else if (kv_iterator_status(w->below, NULL) != STATUS_OK) {
+        return false;
+    }
+    const bool meets = w->is_on_row_below;
+    const bool is_of_use = w->copy >= COPY_ROWS || (w->copy == COPY_SEEK && meets);
+    keep(w, is_of_use ? window_up_to(&w->draft, end) : NULL);
+    buf_set(&w->edge, end);
+    forget_ahead(w);
     w->is_on_row_below = false;
-    window_unref(w->window);
-    w->window = NULL;
+    return meets;
 }
 
 /* --- walks ------------------------------------------------------------------------------------ */
@@ -203,83 +239,120 @@ static const struct walk *const_walk_of(const struct kv_iterator *i)
     return (const struct walk *)(const void *)i; /* base is its first member */
 }
 
-static bool is_in_range(const struct walk *w, struct bytes edge, bool forward)
+static void leave_row(struct walk *w)
 {
-    return is_below(w->range.from, edge, forward) && !is_below(w->range.to, edge, forward);
+    if (w->is_on_row_below && w->steps < SEEK_ROWS) /* in long steps each window is used once */
+        pass_seeks_on(w, kv_iterator_key(w->below));
+    end_copy(w);
+    w->is_on_row_below = false;
+    window_unref(w->window);
+    w->window = NULL;
 }
 
-/* The seek from edge has come over many deleted rows. */
-static void add_empty_window(struct walk *w, struct bytes edge, bool forward)
+/* From w->edge, which is in no window; ahead: the next one. */
+static void seek_below(struct walk *w, struct window *ahead, bool forward, bool goes_on)
 {
-    if (!w->is_on_row_below && kv_iterator_status(w->below, NULL) != STATUS_OK)
-        return;
-    const struct bytes bound = forward ? w->range.to : w->range.from;
-    struct buf far = {0};
-    buf_set(&far, w->is_on_row_below ? kv_iterator_key(w->below) : bound);
-    if (w->is_on_row_below && !forward)
-        buf_append_u8(&far, 0);
-    const struct kv_range passed = {forward ? edge : buf_bytes(&far),
-                                    forward ? buf_bytes(&far) : edge};
-    if (edge.size + far.size <= WINDOW_BYTES && bytes_compare(passed.from, passed.to) < 0)
-        insert(w->all, window_empty(free_part(w->all, passed, edge, forward)));
-    buf_clear(&far);
-}
-
-static bool seek_below(struct walk *w, struct bytes edge, bool forward)
-{
+    const struct bytes edge = buf_bytes(&w->edge);
+    uint64_t passed = 0;
     if (w->below == NULL)
         w->below = (w->is_near ? kv_iterate_near : kv_iterate)(w->all->kv, w->range);
-    w->is_on_row_below = window_seek(w->below, edge, forward, &w->passed);
-    if (w->passed >= EMPTY_ROWS)
-        add_empty_window(w, edge, forward);
-    else
-        count_seek(w, edge, forward);
-    return w->is_on_row_below;
+    w->is_on_row_below = window_seek(w->below, edge, forward, &passed);
+    w->passed += passed;
+    w->forward = forward;
+    if (passed >= EMPTY_ROWS)
+        w->copy = COPY_DELETED;
+    else if (count_seek(w, edge, forward))
+        return; /* ahead may be gone */
+    else if (has_room(w->all) || ++w->all->seeks % COPY_EVERY == 0)
+        w->copy = goes_on ? COPY_ROWS : COPY_SEEK;
+    if (w->copy != COPY_NONE)
+        window_draft_begin(&w->draft, edge, forward);
+    if (ahead == NULL || !is_within(w->range, entry_of(ahead->range, forward), forward))
+        return;
+    if (w->copy != COPY_NONE || ahead->count >= SEEK_ROWS) { /* behind it comes another seek */
+        w->ahead = ahead;
+        ahead->references++;
+    }
 }
 
-static bool go_from_edge(struct walk *w, bool forward)
+/* goes_on: from a row, by a step. */
+static bool go_from_edge(struct walk *w, bool forward, bool goes_on)
 {
     leave_row(w);
-    w->passed = 0;
-    while (is_in_range(w, buf_bytes(&w->edge), forward)) {
-        struct window *window = find(w->all, buf_bytes(&w->edge), forward);
-        if (window == NULL)
-            return seek_below(w, buf_bytes(&w->edge), forward);
+    w->passed = goes_on ? w->passed : 0;
+    while (is_within(w->range, buf_bytes(&w->edge), forward)) {
+        struct window *window = window_set_ahead(&w->all->set, buf_bytes(&w->edge), forward);
+        if (window == NULL || !is_within(window->range, buf_bytes(&w->edge), forward)) {
+            seek_below(w, window, forward, goes_on);
+            if (meets_window(w))
+                continue;
+            return w->is_on_row_below;
+        }
         window->is_used = true;
         const uint32_t before = window_count_before(window, buf_bytes(&w->edge));
         if (forward ? before < window->count : before > 0) {
             w->at = forward ? before : before - 1;
             w->window = window;
             window->references++;
-            return is_in_range(w, window->rows[w->at].key, true);
+            return is_within(w->range, window_key(window, w->at), true);
         }
-        buf_set(&w->edge, forward ? window->range.to : window->range.from);
+        buf_set(&w->edge, entry_of(window->range, !forward));
     }
     return false;
+}
+
+static bool step_below(struct walk *w, bool forward)
+{
+    if (forward != w->forward)
+        end_copy(w);
+    else if (w->copy == COPY_SEEK && w->draft.count + 1 >= COPY_ROWS_MIN)
+        w->copy = COPY_ROWS;
+    w->is_on_row_below = forward ? kv_iterator_next(w->below) : kv_iterator_prev(w->below);
+    w->passed = kv_iterator_passed(w->below);
+    w->steps++;
+    return meets_window(w) ? go_from_edge(w, forward, true) : w->is_on_row_below;
 }
 
 static bool step(struct walk *w, bool forward)
 {
     const struct window *window = w->window;
-    if (window == NULL) {
-        w->is_on_row_below = forward ? kv_iterator_next(w->below) : kv_iterator_prev(w->below);
-        w->passed = kv_iterator_passed(w->below);
-        w->steps++;
-        return w->is_on_row_below;
-    }
+    if (window == NULL)
+        return step_below(w, forward);
+    w->passed = 0;
     if (forward ? w->at + 1 < window->count : w->at > 0) {
         w->at = forward ? w->at + 1 : w->at - 1;
-        return is_in_range(w, window->rows[w->at].key, true);
+        const struct bytes end = entry_of(w->range, !forward);
+        return window_is_below(end, window_key(window, w->at), true) != forward;
     }
-    buf_set(&w->edge, forward ? window->range.to : window->range.from);
-    return go_from_edge(w, forward);
+    buf_set(&w->edge, entry_of(window->range, !forward));
+    return go_from_edge(w, forward, true);
+}
+
+uint32_t kv_windows_leap(struct kv_iterator *i, bool forward, uint64_t count, struct bytes stop)
+{
+    struct walk *w = walk_of(i);
+    const struct window *window = w->window;
+    if (window == NULL)
+        return 0;
+    const struct bytes end = entry_of(w->range, !forward);
+    uint32_t low = 0, high = (uint32_t)MIN(count, forward ? window->count - 1 - w->at : w->at);
+    for (uint32_t steps = high; low < high; steps = (low + high + 1) / 2) {
+        const struct bytes key = window_key(window, forward ? w->at + steps : w->at - steps);
+        if ((stop.size == 0 || window_is_below(stop, key, forward) != forward) &&
+            window_is_below(end, key, true) != forward)
+            low = steps;
+        else
+            high = steps - 1;
+    }
+    w->at = forward ? w->at + low : w->at - low;
+    return low;
 }
 
 static bool walk_seek(struct kv_iterator *i, struct bytes key)
 {
     struct walk *w = walk_of(i);
     buf_set(&w->edge, bytes_compare(key, w->range.from) < 0 ? w->range.from : key);
-    return go_from_edge(w, true);
+    return go_from_edge(w, true, false);
 }
 
 static bool walk_seek_back(struct kv_iterator *i, struct bytes key)
@@ -291,7 +364,7 @@ static bool walk_seek_back(struct kv_iterator *i, struct bytes key)
     } else {
         buf_set(&w->edge, w->range.to);
     }
-    return go_from_edge(w, false);
+    return go_from_edge(w, false, false);
 }
 
 static bool walk_first(struct kv_iterator *i)
@@ -317,13 +390,13 @@ static bool walk_prev(struct kv_iterator *i)
 static struct bytes walk_key(const struct kv_iterator *i)
 {
     const struct walk *w = const_walk_of(i);
-    return w->window != NULL ? w->window->rows[w->at].key : kv_iterator_key(w->below);
+    return w->window != NULL ? window_key(w->window, w->at) : kv_iterator_key(w->below);
 }
 
 static struct bytes walk_value(const struct kv_iterator *i)
 {
     const struct walk *w = const_walk_of(i);
-    return w->window != NULL ? w->window->rows[w->at].value : kv_iterator_value(w->below);
+    return w->window != NULL ? window_value(w->window, w->at) : kv_iterator_value(w->below);
 }
 
 static uint64_t walk_passed(const struct kv_iterator *i)
@@ -343,6 +416,7 @@ static void walk_free(struct kv_iterator *i)
     leave_row(w);
     kv_iterator_free(w->below);
     buf_clear(&w->edge);
+    window_draft_clear(&w->draft);
     w->all->walks--;
     free(w);
 }

@@ -1,10 +1,15 @@
-/* kv_windows.h -- copies of the rows around places where walks begin again and again: the head of
- * a queue, the top of a ranking, the end of a stream.
+/* kv_windows.h -- copies of the rows that walks have come by, in their order.
  *
- * A seek in RocksDB goes through the index of each level, and costs as much as ten commands. A
- * window has all rows of its range, so a walk asks the database only beyond it. Places that are
- * visited once get none, unless the seek came over many deleted rows: that stretch gets an empty
- * one. For one thread at a time. */
+ * A seek in RocksDB goes through the index of each level, and costs as much as ten commands; a
+ * step costs ten times one in memory. A window has all rows of its range, so a walk asks the
+ * database only beyond it. Windows are made
+ *
+ *   - of what a walk has read anyway, while there is room; without room by one walk of many, so
+ *     that scans displace little;
+ *   - ahead of places where walks begin again and again: the head of a queue, the end of a stream;
+ *   - of a stretch of many deleted rows that a seek came over.
+ *
+ * For one thread at a time. */
 
 #ifndef KV_KV_WINDOWS_H
 #define KV_KV_WINDOWS_H
@@ -18,10 +23,16 @@ struct kv_windows;
 struct kv_windows *kv_windows_new(struct kv *kv, size_t bytes_max);
 void kv_windows_free(struct kv_windows *all); /* no iterator may be left; NULL is fine */
 size_t kv_windows_bytes(const struct kv_windows *all);
+/* Frees a slice of what is too much; does not use the database. */
+void kv_windows_resize(struct kv_windows *all, size_t bytes_max);
 
 /* As kv_iterate() and kv_iterate_near(), but range has an end, and is borrowed until the iterator
  * is freed. */
 struct kv_iterator *kv_windows_iterate(struct kv_windows *all, struct kv_range range);
 struct kv_iterator *kv_windows_iterate_near(struct kv_windows *all, struct kv_range range);
+
+/* Of such an iterator on a row: up to count steps at once, as far as its window has rows that come
+ * before stop (empty: any). Returns how many. */
+uint32_t kv_windows_leap(struct kv_iterator *i, bool forward, uint64_t count, struct bytes stop);
 
 #endif

@@ -7,7 +7,7 @@ libkv_a_SOURCES = \
 	%D%/kv_rocks_internal.h %D%/kv_rocks.c %D%/kv_rocks_walk.c %D%/kv_rocks_snapshot.c \
 	%D%/kv_rocks_back.h %D%/kv_rocks_back.c \
 	%D%/kv_rocks_starts.h %D%/kv_rocks_starts.c %D%/wal_fill.h %D%/wal_fill.c \
-	%D%/trash.h %D%/trash.c %D%/kv_window.h %D%/kv_window.c %D%/kv_windows.h %D%/kv_windows.c \
+	%D%/trash.h %D%/trash.c %D%/kv_window.h %D%/kv_window.c %D%/kv_window_set.h %D%/kv_window_set.c %D%/kv_windows.h %D%/kv_windows.c \
 	%D%/tree.h %D%/tree.c %D%/kv_mem.h %D%/kv_mem_internal.h %D%/kv_mem.c %D%/kv_mem_disk.c \
 	%D%/log_format.h %D%/log_format.c %D%/log_store.h %D%/log_store_internal.h \
 	%D%/log_store.c %D%/log_recover.c \

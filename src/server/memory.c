@@ -165,6 +165,7 @@ void server_memory(struct server *s, struct memory_figures *memory)
     cache_stats(keyspace_cache(k), &cache);
     memory->cache = cache.bytes;
     memory->dirty = cache.dirty_bytes + cache.frozen_bytes;
+    memory->windows = cache.window_bytes;
     memory->hits = cache.hits;
     memory->misses = cache.misses;
     memory->passed = cache.passed;

@@ -212,6 +212,7 @@ struct memory_figures {
     uint64_t used, resident, peak;        /* bytes of the process */
     uint64_t active, held;                /* of the allocator's pages: in use, all */
     uint64_t clients, cache, dirty; /* bytes of connections, of rows cached, of those not flushed */
+    uint64_t windows;               /* bytes, beside those of the cache */
     uint64_t dataset;               /* logical bytes of all keys */
     uint64_t keys, hits, misses;          /* hits and misses of the row cache */
     uint64_t passed;                      /* deleted rows that its walks came over */

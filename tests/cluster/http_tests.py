@@ -93,6 +93,7 @@ FIGURES = {
     "used_memory": "avow_memory_used_bytes", "used_memory_rss": "avow_memory_resident_bytes",
     "used_memory_peak": "avow_memory_peak_bytes", "used_memory_dataset": "avow_dataset_bytes",
     "used_memory_row_cache": "avow_row_cache_bytes", "used_memory_row_cache_dirty": "avow_row_cache_dirty_bytes",
+    "used_memory_row_windows": "avow_row_windows_bytes",
     "number_of_cached_scripts": "avow_cached_scripts", "number_of_functions": "avow_functions",
     "number_of_libraries": "avow_function_libraries", "maxmemory": "avow_max_memory_bytes",
     "mem_clients_normal": "avow_memory_clients_bytes", "lazyfree_pending_objects": "avow_purge_pending_objects",

@@ -246,6 +246,21 @@ static void change(struct run *r, size_t i)
         del(r, i);
 }
 
+/* From key last, which was given; returns the last one that is passed. */
+static size_t leap(struct run *r, struct cache_cursor *cursor, size_t last)
+{
+    const bool is_forward = cursor->direction == FORWARD;
+    const size_t stop = (last + KEYS - 20 + prng_below(&r->prng, 40)) % KEYS;
+    const uint64_t count = prng_below(&r->prng, 12);
+    uint64_t rows = cache_cursor_leap(cursor, count, buf_bytes(&r->model.keys[stop]));
+    assert_true(rows <= count);
+    for (; rows > 0; rows--) {
+        last = next_there(r, is_forward ? last + 1 : last - 1, 0, KEYS, cursor->direction);
+        assert_true(last < KEYS && (is_forward ? last < stop : last > stop));
+    }
+    return last;
+}
+
 static void walk(struct run *r)
 {
     size_t lower = prng_below(&r->prng, KEYS), upper = prng_below(&r->prng, KEYS);
@@ -290,8 +305,10 @@ static void walk(struct run *r)
             break;
         assert_true(bytes_equal(key, buf_bytes(&r->model.keys[want])));
         assert_true(bytes_equal(value, buf_bytes(&r->model.values[want])));
-        may_come = direction == FORWARD ? want + 1 < upper : want > lower;
-        at = direction == FORWARD ? want + 1 : want - 1;
+        const size_t last = steps % 4 == 0 ? leap(r, &cursor, want) : want;
+        assert_in_range(last, lower, upper - 1);
+        may_come = direction == FORWARD ? last + 1 < upper : last > lower;
+        at = direction == FORWARD ? last + 1 : last - 1;
     }
     cache_cursor_close(&cursor);
 }
@@ -901,6 +918,43 @@ static void a_small_walk_asks_the_store_once_after_each_flush(void **state)
 }
 
 /* Who looks for a row that is not there mostly makes it next: one look leaves nothing behind. */
+static size_t window_bytes_after_turns(struct cache *c)
+{
+    struct cache_stats stats;
+    do
+        cache_turn(c);
+    while (cache_has_slices(c));
+    cache_stats(c, &stats);
+    return stats.window_bytes;
+}
+
+static void windows_take_the_memory_that_rows_leave(void **state)
+{
+    (void)state;
+    enum { SIZE = 2000000, ROWS = 3000, VALUE = 100 };
+    struct kv_mem_disk *disk = kv_mem_disk_new(1);
+    struct kv *kv = store_new(disk);
+    struct cache *c = cache_new(kv, SIZE);
+    for (int i = 0; i < ROWS; i++)
+        put_numbered(c, 'A', i, VALUE);
+    flush(c, kv);
+    struct cache_cursor cursor;
+    struct bytes key, value;
+    cache_cursor_open(c, &cursor, BYTES("A"), BYTES("B"), FORWARD);
+    cache_cursor_expect_many(&cursor);
+    for (int i = 0; i < ROWS; i++)
+        assert_true(cache_cursor_next(&cursor, &key, &value));
+    cache_cursor_close(&cursor);
+    assert_in_range(window_bytes_after_turns(c), ROWS * VALUE, 2 * ROWS * VALUE);
+    put_numbered(c, 'B', 0, SIZE);
+    assert_in_range(window_bytes_after_turns(c), 1, SIZE / 32);
+    flush(c, kv);
+    assert_int_equal(window_bytes_after_turns(c), 0);
+    cache_free(c);
+    kv_close(kv);
+    kv_mem_disk_free(disk);
+}
+
 static void an_absent_row_is_kept_when_it_is_asked_for_again(void **state)
 {
     (void)state;
@@ -1009,6 +1063,7 @@ int main(void)
         cmocka_unit_test(large_rows_leave_before_small_ones),
         cmocka_unit_test(rows_that_were_used_often_outlast_those_used_once),
         cmocka_unit_test(a_store_that_fits_is_read_at_the_start_and_asked_no_more),
+        cmocka_unit_test(windows_take_the_memory_that_rows_leave),
         cmocka_unit_test(an_absent_row_is_kept_when_it_is_asked_for_again),
         cmocka_unit_test(glances_keep_a_bounded_part_of_what_they_see),
         cmocka_unit_test(a_small_walk_asks_the_store_once_after_each_flush),

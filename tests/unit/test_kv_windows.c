@@ -113,7 +113,7 @@ static void walk_by_chance(struct world *w, struct prng *chance)
         struct pair *p = &pairs[prng_below(chance, ARRAY_COUNT(pairs))];
         const enum move way = prng_chance(chance, 1, 2) ? NEXT : PREV;
         for (uint64_t n = prng_below(chance, 1 << (round % 9)); n > 0 && p->is_on_row; n--)
-            move_both(p, way, BYTES_NONE);
+            move_both(p, n == 20 ? NEXT : way, BYTES_NONE); /* some turn round */
         const uint32_t near = from + 75 * (uint32_t)prng_below(chance, 10);
         move_both(p, (enum move)prng_below(chance, NEXT), key_of(near));
     }
@@ -157,7 +157,7 @@ static uint64_t reads_of(struct world *w, enum move how, uint32_t n, uint32_t ex
     return kv_mem_disk_operations(w->place.mem) - before;
 }
 
-static void only_places_that_are_visited_often_get_windows(void **state)
+static void seeks_alone_get_windows_only_where_they_come_often(void **state)
 {
     (void)state;
     struct world w;
@@ -176,19 +176,78 @@ static void only_places_that_are_visited_often_get_windows(void **state)
     end(&w);
 }
 
+/* apart: of its keys; those that are 2 apart differ before their last byte, as ids do. */
+static void follow_the_head(size_t bytes_max, uint32_t apart)
+{
+    struct world w;
+    begin(&w, PLACE_MEM, bytes_max);
+    for (uint32_t n = 1; apart == 2 && n < KEYS; n += 2)
+        set_rows(&w, n, 1, 0);
+    const uint64_t before = kv_mem_disk_operations(w.place.mem);
+    for (uint32_t head = 0; head + apart < KEYS; head += apart) {
+        struct kv_iterator *i = kv_windows_iterate(w.windows, all_keys());
+        assert_true(kv_iterator_seek(i, key_of(head)) && kv_iterator_next(i));
+        assert_true(bytes_equal(kv_iterator_key(i), key_of(head + apart)));
+        kv_iterator_free(i);
+    }
+    assert_in_range(kv_mem_disk_operations(w.place.mem) - before, 1, KEYS / apart / 20);
+    end(&w);
+}
+
 static void windows_follow_the_head_of_a_queue(void **state)
 {
     (void)state;
-    struct world w;
-    begin(&w, PLACE_MEM, WINDOW_BYTES);
-    const uint64_t before = kv_mem_disk_operations(w.place.mem);
-    for (uint32_t head = 0; head + 1 < KEYS; head++) {
-        struct kv_iterator *i = kv_windows_iterate(w.windows, all_keys());
-        assert_true(kv_iterator_seek(i, key_of(head)) && kv_iterator_next(i));
-        assert_true(bytes_equal(kv_iterator_key(i), key_of(head + 1)));
-        kv_iterator_free(i);
+    follow_the_head(WINDOW_BYTES, 1);
+    follow_the_head(ROOMY, 2);
+}
+
+/* Over count rows from key n; returns how many iterators that took. */
+static uint64_t reads_of_walk(struct world *w, uint32_t n, uint32_t count, bool forward)
+{
+    const uint64_t before = kv_mem_disk_operations(w->place.mem);
+    struct kv_iterator *i = kv_windows_iterate(w->windows, all_keys());
+    assert_true(move(i, forward ? SEEK : SEEK_BACK, key_of(n)));
+    for (uint32_t steps = 1; steps < count; steps++) {
+        assert_true(move(i, forward ? NEXT : PREV, BYTES_NONE));
+        assert_true(bytes_equal(kv_iterator_key(i), key_of(forward ? n + steps : n - steps)));
     }
-    assert_in_range(kv_mem_disk_operations(w.place.mem) - before, 1, KEYS / 20);
+    kv_iterator_free(i);
+    return kv_mem_disk_operations(w->place.mem) - before;
+}
+
+static void rows_that_were_walked_are_not_read_again(void **state)
+{
+    (void)state;
+    for (int forward = 0; forward <= 1; forward++) {
+        struct world w;
+        begin(&w, PLACE_MEM, ROOMY);
+        for (uint32_t n = 20; n + 20 < KEYS; n += 17) /* pieces, with holes between them */
+            assert_int_equal(reads_of_walk(&w, n, 10, forward), 1);
+        assert_int_equal(reads_of_walk(&w, forward ? 0 : KEYS - 1, KEYS, forward), 1);
+        assert_int_equal(reads_of_walk(&w, 0, KEYS, true), 0);
+        assert_int_equal(reads_of_walk(&w, KEYS - 1, KEYS, false), 0);
+        assert_in_range(kv_windows_bytes(w.windows), 14 * KEYS, 24 * KEYS); /* they were joined */
+        end(&w);
+    }
+}
+
+static void scans_leave_what_is_in_use_and_new_places_still_get_in(void **state)
+{
+    (void)state;
+    struct world w;
+    uint64_t reads = 0;
+    begin(&w, PLACE_MEM, 3 * WINDOW_BYTES);
+    for (uint32_t round = 0; round < 300; round++) {
+        reads += reads_of_walk(&w, 0, 300, true);
+        reads_of_walk(&w, 1000 + 1013 * round % 4000, 1000, true);
+    }
+    assert_in_range(reads, 1, 30);
+    reads = 0;
+    for (uint32_t round = 0; round < 300; round++)
+        reads += reads_of_walk(&w, 500 + round * 7 % 200, 100, true);
+    assert_in_range(reads, 1, 100);
+    kv_windows_resize(w.windows, 0);
+    assert_int_equal(kv_windows_bytes(w.windows), 0);
     end(&w);
 }
 
@@ -232,6 +291,25 @@ static void a_window_ends_before_many_deleted_rows(void **state)
     end(&w);
 }
 
+static void a_step_that_gives_up_ends_the_copy_at_the_last_row(void **state)
+{
+    (void)state;
+    struct world w;
+    begin(&w, PLACE_REAL, ROOMY);
+    set_rows(&w, 20, KEYS - 30, 0);
+    for (int is_near = 1; is_near >= 0; is_near--) {
+        struct kv_iterator *i =
+            (is_near ? kv_windows_iterate_near : kv_windows_iterate)(w.windows, all_keys());
+        uint32_t rows = 0;
+        for (bool is_row = kv_iterator_first(i); is_row; is_row = kv_iterator_next(i))
+            rows++;
+        assert_int_equal(rows, is_near ? 20 : 30);
+        assert_int_equal(kv_iterator_status(i, NULL), is_near ? STATUS_BUSY : STATUS_OK);
+        kv_iterator_free(i);
+    }
+    end(&w);
+}
+
 static void deleted_rows_are_sought_through_once_and_only_if_to_their_end(void **state)
 {
     (void)state;
@@ -256,8 +334,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ROWS(walks_see_what_the_database_has),
-        cmocka_unit_test(only_places_that_are_visited_often_get_windows),
+        cmocka_unit_test(seeks_alone_get_windows_only_where_they_come_often),
         cmocka_unit_test(windows_follow_the_head_of_a_queue),
+        cmocka_unit_test(rows_that_were_walked_are_not_read_again),
+        cmocka_unit_test(scans_leave_what_is_in_use_and_new_places_still_get_in),
+        cmocka_unit_test(a_step_that_gives_up_ends_the_copy_at_the_last_row),
         cmocka_unit_test(a_read_that_fails_is_never_the_end_of_the_rows),
         cmocka_unit_test(a_window_ends_before_many_deleted_rows),
         cmocka_unit_test(deleted_rows_are_sought_through_once_and_only_if_to_their_end),

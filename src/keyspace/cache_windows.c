@@ -1,0 +1,70 @@
+/* cache_windows.c -- the memory of windows (kv/kv_windows.h): a share beside the cache's size, and
+ * what rows leave of that size. Rows never give way to them. */
+
+#include "keyspace/cache_rows.h"
+
+#include "kv/kv_windows.h"
+
+#define WINDOWS_SHARE 32
+
+static size_t bytes_of_windows(const struct kv_windows *windows)
+{
+    return windows == NULL ? 0 : kv_windows_bytes(windows);
+}
+
+static size_t room(const struct cache *c)
+{
+    const size_t taken = c->bytes + bytes_of_windows(c->stale_windows);
+    return c->size_bytes / WINDOWS_SHARE + c->size_bytes - MIN(c->size_bytes, taken);
+}
+
+struct kv_windows *cache_windows(struct cache *c)
+{
+    if (c->windows == NULL)
+        c->windows = kv_windows_new(c->kv, room(c));
+    return c->windows;
+}
+
+static void free_stale(struct cache *c)
+{
+    kv_windows_free(c->stale_windows);
+    c->stale_windows = NULL;
+}
+
+void cache_drop_windows(struct cache *c)
+{
+    if (bytes_of_windows(c->windows) > bytes_of_windows(c->stale_windows)) {
+        free_stale(c);
+        c->stale_windows = c->windows;
+    } else {
+        kv_windows_free(c->windows);
+    }
+    c->windows = NULL;
+}
+
+void cache_free_windows(struct cache *c)
+{
+    cache_drop_windows(c);
+    free_stale(c);
+}
+
+void cache_trim_windows(struct cache *c)
+{
+    if (c->stale_windows != NULL) {
+        kv_windows_resize(c->stale_windows, 0);
+        if (kv_windows_bytes(c->stale_windows) == 0)
+            free_stale(c);
+    }
+    if (c->windows != NULL)
+        kv_windows_resize(c->windows, room(c));
+}
+
+bool cache_has_spare_windows(const struct cache *c)
+{
+    return c->stale_windows != NULL || bytes_of_windows(c->windows) > room(c);
+}
+
+size_t cache_window_bytes(const struct cache *c)
+{
+    return bytes_of_windows(c->windows) + bytes_of_windows(c->stale_windows);
+}
