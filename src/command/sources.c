@@ -26,6 +26,7 @@ bool sources_open(struct exec *x, uint32_t first, uint32_t count, enum type type
         struct source *source = &s->at[s->count];
         source->position = s->count;
         source->weight = 1;
+        source->join = (struct object_join){0};
         if (!open_source(x, first + s->count, type, &source->object)) {
             sources_close(s);
             return false;
@@ -36,8 +37,10 @@ bool sources_open(struct exec *x, uint32_t first, uint32_t count, enum type type
 
 void sources_close(struct sources *s)
 {
-    for (uint32_t i = 0; i < s->count; i++)
+    for (uint32_t i = 0; i < s->count; i++) {
+        object_join_end(&s->at[i].object, &s->at[i].join);
         object_close(&s->at[i].object);
+    }
 }
 
 static int compare_sources(const void *a, const void *b)
@@ -81,7 +84,7 @@ bool sources_are_long(struct exec *x, const struct sources *s, enum combination 
 bool source_has(struct source *s, struct bytes member)
 {
     struct bytes value;
-    return object_glance(&s->object, SPACE_MEMBER, member, &value);
+    return object_join_get(&s->object, &s->join, member, &value);
 }
 
 bool sources_any_has(struct sources *s, uint32_t from, struct bytes member)

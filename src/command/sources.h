@@ -9,6 +9,7 @@ struct source {
     struct object object; /* TYPE_NONE: absent, which is as good as empty */
     uint32_t position;    /* among the sources, as they were given */
     double weight;        /* of scores; 1 at first */
+    struct object_join join;
 };
 
 struct sources {

@@ -206,7 +206,7 @@ static bool aggregate_others(struct plan *p, struct bytes member, double *score)
     for (uint32_t i = 1; i < p->sources.count; i++) {
         struct source *s = &p->sources.at[i];
         struct bytes value;
-        if (!object_glance(&s->object, SPACE_MEMBER, member, &value))
+        if (!object_join_get(&s->object, &s->join, member, &value))
             return false;
         *score = aggregate_scores(p->aggregate, *score, s->weight * score_of(p, s, value));
     }

@@ -646,6 +646,11 @@ bool cache_is_pressed(const struct cache *c)
     return cache_unflushed_bytes(c) > c->size_bytes / 4 * 3;
 }
 
+uint64_t cache_misses(const struct cache *c)
+{
+    return c->misses;
+}
+
 void cache_stats(const struct cache *c, struct cache_stats *stats)
 {
     *stats = (struct cache_stats){

@@ -274,5 +274,6 @@ struct cache_stats {
     size_t ranges; /* that should be flushed soon: of cache_del_range(), or very many */
 };
 void cache_stats(const struct cache *c, struct cache_stats *stats);
+uint64_t cache_misses(const struct cache *c); /* that one alone, at no cost */
 
 #endif

@@ -60,6 +60,7 @@ struct keyspace {
     uint64_t entry_index, entry_term;
     uint64_t now, stamp;
     uint64_t touched; /* see keyspace_touch() */
+    uint32_t join_walks; /* that are open (object_join.c) */
     struct access *access;
     bool notes_use, counts_lookups;
     struct key_lookups lookups;

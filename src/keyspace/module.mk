@@ -6,7 +6,7 @@ libkeyspace_a_SOURCES = \
 	%D%/cache.h %D%/cache_row.h %D%/cache_rows.h %D%/cache.c %D%/cache_cut.c %D%/cache_cursor.c %D%/cache_image.c \
 	%D%/cache_warm.c %D%/cache_windows.c %D%/cache_sample.c %D%/cut_order.h %D%/cut_order.c \
 	%D%/keyspace.h %D%/keyspace_state.h %D%/keyspace.c %D%/walk.c %D%/slot.c \
-	%D%/meta.h %D%/meta.c %D%/object.h %D%/object_run.h %D%/object.c %D%/object_string.c %D%/object_rows.h %D%/object_map.c \
+	%D%/meta.h %D%/meta.c %D%/object.h %D%/object_run.h %D%/object.c %D%/object_string.c %D%/object_rows.h %D%/object_map.c %D%/object_join.c \
 	%D%/object_packed.c %D%/object_rows.c %D%/object_deadline.c \
 	%D%/object_fences.c %D%/object_span.h %D%/object_span.c \
 	%D%/verify.h %D%/verify_rows.h %D%/verify.c %D%/verify_object.c %D%/verify_fences.c \
@@ -14,7 +14,7 @@ libkeyspace_a_SOURCES = \
 	%D%/grave_survey.h %D%/grave_survey.c
 
 KEYSPACE_TESTS = tests/unit/test_access tests/unit/test_table tests/unit/test_cut_order tests/unit/test_gaps tests/unit/test_cache tests/unit/test_deleted_rows tests/unit/test_keyspace tests/unit/test_object tests/unit/test_fences tests/unit/test_front tests/unit/test_key_sizes tests/unit/test_evict \
-	tests/unit/test_graveyard tests/fuzz/fuzz_object
+	tests/unit/test_graveyard tests/unit/test_join tests/fuzz/fuzz_object
 check_PROGRAMS += $(KEYSPACE_TESTS)
 KEYSPACE_LIBS = libkeyspace.a libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
 
@@ -57,6 +57,10 @@ tests_unit_test_fences_SOURCES = tests/unit/test_fences.c tests/unit/test.h \
 	tests/unit/keyspace_world.h
 tests_unit_test_fences_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_fences_LDADD = $(KEYSPACE_LIBS)
+
+tests_unit_test_join_SOURCES = tests/unit/test_join.c
+tests_unit_test_join_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_join_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_evict_SOURCES = tests/unit/test_evict.c tests/unit/test.h \
 	tests/unit/keyspace_world.h

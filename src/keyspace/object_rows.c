@@ -36,6 +36,11 @@ static struct bytes row_key(struct object *o, uint8_t space, struct bytes subkey
     return key_in(o->keyspace, o->version, space, subkey);
 }
 
+struct bytes rows_key(struct object *o, uint8_t space, struct bytes subkey)
+{
+    return row_key(o, space, subkey);
+}
+
 static void ask_for_score(struct keyspace *k, uint64_t version, double score, struct bytes member)
 {
     buf_reset(&k->scratch);

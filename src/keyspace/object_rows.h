@@ -104,6 +104,8 @@ bool packed_cursor_next(struct object_cursor *cursor, struct bytes *subkey, stru
 bool item_get(struct keyspace *k, struct bytes key, struct bytes *value);
 bool rows_get(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
 bool item_glance(struct keyspace *k, struct bytes key, struct bytes *value); /* cache_glance() */
+/* Borrowed until the next call on any object. */
+struct bytes rows_key(struct object *o, uint8_t space, struct bytes subkey);
 bool rows_glance(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
 void rows_ask(struct object *o, uint8_t space, struct bytes subkey);
 bool rows_put(struct object *o, uint8_t space, struct bytes subkey, struct bytes value);
