@@ -229,6 +229,15 @@ static void bitcount(struct exec *x)
     object_close(&o);
 }
 
+/* How many bytes at its begin are copies of word. */
+static size_t words_of(struct bytes piece, uint64_t word)
+{
+    size_t size = 0;
+    while (size + 8 <= piece.size && get_le64(bytes_data(piece) + size) == word)
+        size += 8;
+    return size;
+}
+
 /* The first bit of the kind in the range, or -1. */
 static int64_t find_bit(struct exec *x, struct object *o, struct bit_range range, bool bit)
 {
@@ -237,7 +246,7 @@ static int64_t find_bit(struct exec *x, struct object *o, struct bit_range range
     int64_t base = range.first / 8 * 8;
     uint64_t pieces = 0;
     for (struct bytes piece = next_piece(&w); piece.size > 0; piece = next_piece(&w)) {
-        for (size_t i = 0; i < piece.size; i++) {
+        for (size_t i = words_of(piece, bit ? 0 : UINT64_MAX); i < piece.size; i++) {
             const uint8_t byte = bytes_data(piece)[i];
             if (byte == nothing)
                 continue;
@@ -346,45 +355,57 @@ static bool longest_source(struct exec *x, size_t *size)
     return true;
 }
 
+/* Words are in the order of memory. */
+struct combination {
+    enum bit_operation operation;
+    size_t words;
+    uint64_t *result;
+    uint64_t *beside; /* the first source; for ONE what was set more than once; or NULL */
+};
+
+static inline void combine_word(struct combination c, size_t i, uint64_t word, bool is_first)
+{
+    if (c.operation == BITOP_ONE)
+        c.beside[i] |= c.result[i] & word;
+    if (c.operation == BITOP_AND)
+        c.result[i] &= word;
+    else if (c.operation == BITOP_XOR || c.operation == BITOP_NOT)
+        c.result[i] ^= word;
+    else if (c.operation > BITOP_ONE && is_first)
+        c.beside[i] = word;
+    else
+        c.result[i] |= word;
+}
+
 /* One source more; shorter ones go on with zeros. */
-static void combine(enum bit_operation operation, uint8_t *result, size_t size, struct bytes source)
+static void combine(struct combination c, struct object *source, bool is_first)
 {
-    const uint8_t *from = bytes_data(source);
-    for (size_t i = 0; i < source.size; i++) {
-        if (operation == BITOP_AND)
-            result[i] &= from[i];
-        else if (operation == BITOP_OR)
-            result[i] |= from[i];
-        else
-            result[i] ^= from[i];
+    _Static_assert(PIECE_SIZE % TOUCHED_BYTES == 0, "pieces are charged as the whole string is");
+    const size_t size = source->type == TYPE_NONE ? 0 : object_string_size(source);
+    size_t i = 0;
+    while (8 * i < size) {
+        const struct bytes piece = object_string_range(source, 8 * i, PIECE_SIZE);
+        size_t at = 0;
+        for (uint64_t word; at + 8 <= piece.size; at += 8) {
+            memcpy(&word, bytes_data(piece) + at, 8);
+            combine_word(c, i++, word, is_first);
+        }
+        if (at < piece.size) {
+            uint64_t last = 0;
+            memcpy(&last, bytes_data(piece) + at, piece.size - at);
+            combine_word(c, i++, last, is_first);
+        }
     }
-    if (operation == BITOP_AND)
-        memset(result + source.size, 0, size - source.size);
+    if (c.operation == BITOP_AND)
+        memset(c.result + i, 0, 8 * (c.words - i));
 }
 
-/* The operations that need more than the result so far: beside is the first source, or, for ONE,
- * what was set more than once. */
-static void combine_beside(enum bit_operation operation, uint8_t *result, uint8_t *beside,
-                           struct bytes source, bool is_first)
+static void finish_beside(struct combination c)
 {
-    const uint8_t *from = bytes_data(source);
-    for (size_t i = 0; i < source.size; i++) {
-        if (operation == BITOP_ONE)
-            beside[i] |= result[i] & from[i];
-        if (operation != BITOP_ONE && is_first)
-            beside[i] = from[i];
-        else
-            result[i] |= from[i];
-    }
-}
-
-static void finish_beside(enum bit_operation operation, uint8_t *result, const uint8_t *beside,
-                          size_t size)
-{
-    for (size_t i = 0; i < size; i++)
-        result[i] = (uint8_t)(operation == BITOP_DIFF    ? beside[i] & ~result[i]
-                              : operation == BITOP_ANDOR ? beside[i] & result[i]
-                                                         : result[i] & ~beside[i]);
+    for (size_t i = 0; i < c.words; i++)
+        c.result[i] = c.operation == BITOP_DIFF    ? c.beside[i] & ~c.result[i]
+                      : c.operation == BITOP_ANDOR ? c.beside[i] & c.result[i]
+                                                   : c.result[i] & ~c.beside[i];
 }
 
 static void store_result(struct exec *x, struct bytes result)
@@ -412,25 +433,22 @@ static void bitop(struct exec *x)
         return;
     if (!room_has(x, 2 * size)) /* the result here, and its rows */
         return;
-    uint8_t *result = xmalloc(size);
+    struct combination c = {.operation = operation, .words = size / 8 + 1};
     const bool ones = operation == BITOP_AND || operation == BITOP_NOT;
-    memset(result, ones ? 0xff : 0x00, size); /* NOT is XOR with ones */
-    uint8_t *beside = operation >= BITOP_ONE ? xcalloc(MAX(size, (size_t)1), 1) : NULL;
+    c.result = xmalloc(8 * c.words);
+    memset(c.result, ones ? 0xff : 0x00, 8 * c.words); /* NOT is XOR with ones */
+    c.beside = operation >= BITOP_ONE ? xcalloc(c.words, 8) : NULL;
     for (uint32_t i = 3; i < x->arg_count; i++) {
         struct object o;
         open_key(x, i, TYPE_STRING, &o);
-        const struct bytes source = o.type == TYPE_NONE ? BYTES_NONE : object_string(&o);
-        if (beside != NULL)
-            combine_beside(operation, result, beside, source, i == 3);
-        else
-            combine(operation, result, size, source);
+        combine(c, &o, i == 3);
         object_close(&o);
     }
-    if (beside != NULL)
-        finish_beside(operation, result, beside, size);
-    free(beside);
-    store_result(x, bytes_of(result, size));
-    free(result);
+    if (c.beside != NULL)
+        finish_beside(c);
+    free(c.beside);
+    store_result(x, bytes_of(c.result, size));
+    free(c.result);
     reply_int64(x, (int64_t)size);
 }
 

@@ -293,11 +293,25 @@ bool hll_make_dense(struct hll *h)
     return true;
 }
 
+/* Eight registers at a time: their 48 bits are spread to a byte each. */
+static void merge_dense(const uint8_t *image, uint8_t registers[static HLL_REGISTERS])
+{
+    uint8_t own[HLL_REGISTERS];
+    for (size_t i = 0; i < HLL_REGISTERS / 8; i++) {
+        uint64_t bits = get_le64(image + HLL_HEADER_SIZE - 2 + 6 * i) >> 16;
+        bits = (bits & 0xffffff) | bits >> 24 << 32;
+        bits = (bits & 0x00000fff00000fff) | (bits << 4 & 0x0fff00000fff0000);
+        bits = (bits & 0x003f003f003f003f) | (bits << 2 & 0x3f003f003f003f00);
+        put_le64(own + 8 * i, bits);
+    }
+    for (size_t i = 0; i < HLL_REGISTERS; i++)
+        registers[i] = (uint8_t)MAX(registers[i], own[i]);
+}
+
 bool hll_merge(struct bytes value, uint8_t registers[static HLL_REGISTERS])
 {
     if (hll_encoding_of(value) == HLL_DENSE) {
-        for (uint32_t i = 0; i < HLL_REGISTERS; i++)
-            registers[i] = (uint8_t)MAX(registers[i], dense_get(value.data, i));
+        merge_dense(value.data, registers);
         return true;
     }
     uint32_t index = 0;
@@ -349,13 +363,26 @@ static double sigma(double x)
     return z;
 }
 
+/* In four tables: most neighbours are equal, and would wait for each other's counter. */
+static void count_values(const uint8_t registers[static HLL_REGISTERS], uint32_t counts[static 64])
+{
+    uint32_t parts[4][64] = {{0}};
+    for (const uint8_t *r = registers; r < registers + HLL_REGISTERS; r += 4) {
+        parts[0][r[0] & 63]++;
+        parts[1][r[1] & 63]++;
+        parts[2][r[2] & 63]++;
+        parts[3][r[3] & 63]++;
+    }
+    for (int value = 0; value < 64; value++)
+        counts[value] = parts[0][value] + parts[1][value] + parts[2][value] + parts[3][value];
+}
+
 int64_t hll_estimate(const uint8_t registers[static HLL_REGISTERS])
 {
     static const double alpha = 0.721347520444481703680; /* 1 / (2 ln 2) */
     const double m = HLL_REGISTERS;
     uint32_t histogram[64] = {0};
-    for (uint32_t i = 0; i < HLL_REGISTERS; i++)
-        histogram[registers[i] & 63]++;
+    count_values(registers, histogram);
     if (histogram[0] == HLL_REGISTERS)
         return 0;
     double z = m * tau((m - histogram[RANK_BITS + 1]) / m);
