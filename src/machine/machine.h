@@ -122,6 +122,8 @@ struct cold_walks {
 bool machine_reads_much(struct machine *m, const struct command *command, const struct request *r);
 /* Another one, whose keys' rows lead to no others. */
 bool machine_reads_keys_alone(const struct command *command, const struct request *r);
+/* About what a write will copy from other keys; 0 of scripts, and of keys that memory lacks. */
+uint64_t machine_copied_bytes(struct machine *m, const struct request *r);
 void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks);
 void machine_tell_entry_walks(struct machine *m, struct bytes payload,
                               const struct cold_walks *walks);

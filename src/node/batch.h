@@ -55,6 +55,7 @@ struct batch {
     bool mail_due;    /* sealed anew, not yet mailed */
     bool has_expiry;  /* holds the expiry timer's request */
     uint64_t evicting_bytes; /* that the evictions in it free */
+    uint64_t copied_bytes;   /* by its requests, from other keys: a guess */
     struct batch *due; /* reads that wait until this is applied */
 
     /* reads */

@@ -23,6 +23,9 @@
 
 #define CLOSE_BYTES (64u << 10)   /* as large as this a batch goes at once */
 #define CLOSE_REQUESTS 1024
+/* Nothing comes between the requests of an entry, and they share apply-bytes-max. Of small members
+ * this is a tenth of a second. */
+#define CLOSE_COPIED_BYTES ((uint64_t)2 << 20)
 #define FEW_REQUESTS 4            /* with less outstanding there is nothing to gain by waiting */
 #define WINDOW_MAX 16             /* own blocks under way on slow networks */
 #define ROUND_US_MAX 2000 /* with a window of one batch, a round takes less as a rule */
@@ -141,7 +144,11 @@ bool shard_write(struct shard *s, const struct request *request, struct reply_sl
 {
     if (!shard_admits(s, slot))
         return false;
-    propose_add(s, request, slot);
+    const bool may_copy = request->kind == REQ_EXEC || (slot != NULL && slot->copies);
+    const uint64_t copied = may_copy ? machine_copied_bytes(s->machine, request) : 0;
+    struct batch *b = propose_add(s, request, slot);
+    b->copied_bytes += copied;
+    b->closed |= b->copied_bytes >= CLOSE_COPIED_BYTES;
     fetch_for_write(s, request);
     return true;
 }
@@ -191,7 +198,7 @@ static bool may_seal(const struct shard *s)
 {
     const struct batch *b = first_unsealed(s);
     if (b == NULL || s->leader == 0 || s->sealed_count >= BATCHES_UNSETTLED_MAX ||
-        s->sealed_bytes >= BYTES_UNSETTLED_MAX)
+        s->sealed_bytes >= BYTES_UNSETTLED_MAX || s->sealed_copied_bytes >= 2 * CLOSE_COPIED_BYTES)
         return false;
     const struct batch *oldest = first_sealed(s);
     if (oldest != NULL && oldest->term < s->term)
@@ -245,6 +252,7 @@ static bool seal(struct shard *s, struct batch *b, struct bytes requests)
     s->sealed_count++;
     s->sealed_requests += b->count;
     s->sealed_bytes += requests.size;
+    s->sealed_copied_bytes += b->copied_bytes;
     s->batches++;
     s->batched_requests += b->count;
     return true;
@@ -338,6 +346,7 @@ static void unseal_count(struct shard *s, const struct batch *b)
     CHECK(s->sealed_requests >= b->count);
     CHECK(s->sealed_bytes >= block_bytes(b->block).size);
     s->sealed_count--;
+    s->sealed_copied_bytes -= b->copied_bytes;
     s->sealed_requests -= b->count;
     s->sealed_bytes -= block_bytes(b->block).size;
 }

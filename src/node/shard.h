@@ -28,6 +28,7 @@ struct reply_slot {
     const void *owner; /* the connection, only compared: its reads are answered in their order also
                           when one has to wait for an expiry (§3.10). NULL: nobody's, no order */
     bool is_admitted;  /* shard_has_room() held earlier in this iteration: it is not asked again */
+    bool copies;       /* its command does (command.h) */
     /* The host sets these two in reply_begin at the latest. */
     bool is_tracked;    /* its reply must leave before its keys change: CLIENT TRACKING */
     bool is_followed;   /* its connection has a later request in flight */

@@ -156,7 +156,7 @@ struct shard {
     struct queue unsealed; /* struct batch; the last one may be open */
     struct queue sealed;   /* struct batch, by number; the first is applied next */
     uint32_t sealed_count;
-    uint64_t sealed_requests, sealed_bytes;
+    uint64_t sealed_requests, sealed_bytes, sealed_copied_bytes;
     uint64_t next_number, settled_number, settled_us;
     uint64_t slow_until_us; /* when slow commands last ended: shard_deadline() */
     uint64_t slow_turns;    /* while a batch waits and no entry is applied */
