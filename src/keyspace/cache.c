@@ -627,23 +627,13 @@ void cache_turn(struct cache *c)
     evict(c);
     give_buckets_back(c);
     cache_trim_windows(c);
+    cache_look_at_cut(c);
 }
 
 bool cache_has_slices(const struct cache *c)
 {
     return (c->cut != NULL && c->cut->is_ingested) || is_sweeping(c) ||
            has_spare_buckets(c) || c->warmth == WARM_READING || cache_has_spare_windows(c);
-}
-
-size_t cache_unflushed_bytes(const struct cache *c)
-{
-    const bool waits = c->cut != NULL && !c->cut->is_ingested;
-    return c->dirty_bytes + (waits ? c->frozen_bytes : 0);
-}
-
-bool cache_is_pressed(const struct cache *c)
-{
-    return cache_unflushed_bytes(c) > c->size_bytes / 4 * 3;
 }
 
 uint64_t cache_misses(const struct cache *c)

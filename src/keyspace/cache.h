@@ -262,8 +262,10 @@ void cache_cut_abandon(struct cache *c, struct cache_cut *cut);
 
 /* Of rows that are in memory alone until a flush has ended. */
 size_t cache_unflushed_bytes(const struct cache *c);
-/* They exceed 3/4 of the size: apply has to wait until a flush ends. */
+/* Apply has to wait: they exceed 3/4 of the size, or would long before the running flush ends. */
 bool cache_is_pressed(const struct cache *c);
+/* The worker has got on with the cut between the last two turns. */
+bool cache_cut_is_moving(const struct cache *c);
 
 struct cache_stats {
     uint64_t hits, misses, evictions;

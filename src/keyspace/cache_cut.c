@@ -214,6 +214,7 @@ static bool is_void_in_cut(const struct cache_cut *cut, const struct row *row)
 static void sort_cut(struct cache_cut *cut)
 {
     cut->is_sorted = true;
+    atomic_store(&cut->is_sorting, true);
     cut_order_init(&cut->order, cut->level.dirty_count);
     const struct pile *dirty = &cut->level.dirty;
     for (const struct pile_part *part = dirty->top; part != NULL; part = part->below)
@@ -226,6 +227,7 @@ static void sort_cut(struct cache_cut *cut)
             cut->bytes += row->is_absent ? 0 : row->value_size;
         }
     cut_order_sort(&cut->order);
+    atomic_store(&cut->is_sorting, false);
     cut->next = cut_order_next(&cut->order);
 }
 
@@ -234,6 +236,13 @@ size_t cache_cut_bytes(struct cache_cut *cut)
     if (!cut->is_sorted)
         sort_cut(cut);
     return cut->bytes;
+}
+
+static void count_taken(struct cache_cut *cut, const struct kv_row *row)
+{
+    const size_t taken = atomic_load_explicit(&cut->taken_bytes, memory_order_relaxed) +
+                         FILE_ROW_OVERHEAD + row->key.size + row->value.size;
+    atomic_store_explicit(&cut->taken_bytes, taken, memory_order_release);
 }
 
 bool cache_cut_next(struct cache_cut *cut, struct kv_row *row)
@@ -248,6 +257,7 @@ bool cache_cut_next(struct cache_cut *cut, struct kv_row *row)
             cut_take_tombstone(cut);
         if (order < 0) {
             *row = (struct kv_row){.key = key, .deleted = true};
+            count_taken(cut, row);
             return true;
         }
     }
@@ -260,6 +270,7 @@ bool cache_cut_next(struct cache_cut *cut, struct kv_row *row)
         .value = r->is_absent ? BYTES_NONE : bytes_of(row_value(r), r->value_size),
         .deleted = r->is_absent,
     };
+    count_taken(cut, row);
     cut->next = cut_order_next(&cut->order);
     return true;
 }
@@ -356,4 +367,47 @@ void cache_cut_abandon(struct cache *c, struct cache_cut *cut)
     c->frozen_bytes = 0;
     cut_free(cut);
     c->cut = NULL;
+}
+
+/* --- room for changes while a cut is written -------------------------------------------------- */
+
+static bool is_flushing(const struct cache *c)
+{
+    return c->cut != NULL && !c->cut->is_ingested;
+}
+
+void cache_look_at_cut(struct cache *c)
+{
+    if (!is_flushing(c))
+        return;
+    const size_t taken = atomic_load(&c->cut->taken_bytes);
+    c->cut->is_moving = taken != c->cut->seen_bytes || atomic_load(&c->cut->is_sorting);
+    c->cut->seen_bytes = taken;
+}
+
+bool cache_cut_is_moving(const struct cache *c)
+{
+    return is_flushing(c) && c->cut->is_moving;
+}
+
+size_t cache_unflushed_bytes(const struct cache *c)
+{
+    return c->dirty_bytes + (is_flushing(c) ? c->frozen_bytes : 0);
+}
+
+/* Half of the room is there at once, the rest as the cut is written. So writers that are quicker
+ * than the flush wait often and briefly, not once until its end. The next cut leaves room, too. */
+bool cache_is_pressed(const struct cache *c)
+{
+    const size_t bytes_max = c->size_bytes / 4 * 3;
+    if (cache_unflushed_bytes(c) > bytes_max)
+        return true;
+    if (!is_flushing(c))
+        return false;
+    const size_t half = MIN(bytes_max - c->frozen_bytes, c->size_bytes / 2) / 2;
+    const size_t seen = c->cut->seen_bytes;
+    if (c->dirty_bytes <= half || seen == 0)
+        return c->dirty_bytes > half;
+    const double written = (double)seen / (double)MAX(c->cut->bytes, seen);
+    return (double)(c->dirty_bytes - half) > (double)half * written;
 }

@@ -27,6 +27,8 @@
 #ifndef KEYSPACE_CACHE_ROWS_H
 #define KEYSPACE_CACHE_ROWS_H
 
+#include <stdatomic.h>
+
 #include "base/panic.h"
 #include "base/queue.h"
 #include "keyspace/cache.h"
@@ -79,12 +81,16 @@ struct cache_cut {
     struct ranges ranges;    /* copies */
     struct kv_range *graves; /* those that become range tombstones */
     size_t grave_count;
+    size_t seen_bytes;   /* taken_bytes at the last turn */
+    bool is_moving;
     size_t group_bucket; /* of the level's groups: the next to free */
     struct cut_order order; /* the worker's, like all that follows */
     const struct row *next; /* taken from order, not given yet */
     struct cut_tombstones tombstones;
     size_t bytes;           /* of what is in order */
     bool is_sorted;
+    atomic_bool is_sorting;   /* these two the data loop reads, */
+    atomic_size_t taken_bytes; /* and bytes once this is not 0 */
 };
 
 /* Where undo and savepoint_bytes stood when it began. */
@@ -134,6 +140,9 @@ struct cache {
     size_t bytes, dirty_bytes, frozen_bytes;
     uint64_t hits, misses, evictions, passed;
 };
+
+/* How far the worker has come with the cut; once a turn. */
+void cache_look_at_cut(struct cache *c);
 
 /* cache_windows.c */
 struct kv_windows *cache_windows(struct cache *c);

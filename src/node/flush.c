@@ -154,6 +154,7 @@ static void done(struct job *job)
     s->state_bytes = f->state_bytes;
     shrink_flush_ended(s, f);
     s->purging = true; /* a grave may have waited for room for its range */
+    s->flush_retry_us = 0;
     s->flushes++;
     s->last_flush_ms = (now_us - f->started_us) / 1000;
 }
@@ -236,8 +237,19 @@ void flush_open(struct shard *s)
     s->purging = true; /* what an earlier life left */
 }
 
+/* Who waits for a flush that gets on is not told that the disk or the majority has failed. */
+static void note_progress(struct shard *s)
+{
+    if (!cache_cut_is_moving(s->cache) || !cache_is_pressed(s->cache) || s->flush_retry_us != 0)
+        return;
+    s->pressed_us = s->now_us;
+    if (s->committed_count > 0 && !s->backlog.is_behind)
+        s->slow_until_us = MAX(s->slow_until_us, s->now_us);
+}
+
 void flush_turn(struct shard *s)
 {
+    note_progress(s);
     tell_durable(s);
     if (s->now_us >= s->warm_us)
         cache_warm(s->cache);

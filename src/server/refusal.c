@@ -40,6 +40,8 @@ const char *refusal_judge(const struct server *s)
 {
     if (s->status.service == SERVICE_LOADING)
         return SHARD_LOADING_TEXT;
+    if (s->status.room == ROOM_NO_FLUSH && !s->status.is_behind)
+        return refusal_room(s);
     return s->status.is_behind
                ? SHARD_BEHIND_TEXT
                : "CLUSTERDOWN no majority of the cluster is there to say who may do what, not "

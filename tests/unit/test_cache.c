@@ -918,6 +918,33 @@ static void a_small_walk_asks_the_store_once_after_each_flush(void **state)
 }
 
 /* Who looks for a row that is not there mostly makes it next: one look leaves nothing behind. */
+static void room_for_changes_grows_as_the_cut_is_written(void **state)
+{
+    (void)state;
+    enum { ROWS = 500, VALUE = 10000 };
+    struct kv_mem_disk *disk = kv_mem_disk_new(1);
+    struct kv *kv = store_new(disk);
+    struct cache *c = cache_new(kv, (size_t)2 * ROWS * VALUE);
+    for (int i = 0; i < ROWS; i++)
+        put_numbered(c, 'A', i, VALUE);
+    struct cache_cut *cut = cache_cut(c);
+    struct kv_row row;
+    for (int written = 0, added = 0; written < ROWS; written++) {
+        while (!cache_is_pressed(c))
+            put_numbered(c, 'B', added++, VALUE);
+        assert_in_range(added, (ROWS + written) / 5, (ROWS + written) / 4);
+        cache_turn(c);
+        assert_false(cache_cut_is_moving(c));
+        assert_true(cache_cut_next(cut, &row));
+        cache_turn(c);
+        assert_true(cache_cut_is_moving(c));
+    }
+    cache_cut_abandon(c, cut);
+    cache_free(c);
+    kv_close(kv);
+    kv_mem_disk_free(disk);
+}
+
 static size_t window_bytes_after_turns(struct cache *c)
 {
     struct cache_stats stats;
@@ -1063,6 +1090,7 @@ int main(void)
         cmocka_unit_test(large_rows_leave_before_small_ones),
         cmocka_unit_test(rows_that_were_used_often_outlast_those_used_once),
         cmocka_unit_test(a_store_that_fits_is_read_at_the_start_and_asked_no_more),
+        cmocka_unit_test(room_for_changes_grows_as_the_cut_is_written),
         cmocka_unit_test(windows_take_the_memory_that_rows_leave),
         cmocka_unit_test(an_absent_row_is_kept_when_it_is_asked_for_again),
         cmocka_unit_test(glances_keep_a_bounded_part_of_what_they_see),

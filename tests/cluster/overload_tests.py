@@ -1,0 +1,44 @@
+"""overload_tests.py -- clients ask for more than healthy nodes can do at once: they wait, and get no errors."""
+import os
+
+from avow import Client, Cluster, encode, patience
+from cold_tests import pipeline
+from shim import DELAY, WRITE, BadDisk
+
+
+def copies_that_fit_alone_fit_in_a_pipeline():
+    with Cluster(3, namespaces=False, options=["--apply-bytes-max", "16mb"]) as cluster:
+        cluster.form()
+        client, size = Client(cluster.nodes[1].address, patience(60)), 1 << 20
+        client.call("SET", "bits", bytes(size))
+        client.call("SADD", "set", *(os.urandom(1000) for _ in range(1000)))
+        client.call("SADD", "small", "member")
+        for text, reply in (("BITOP OR to bits none", size), ("COPY bits to REPLACE", 1), ("SUNIONSTORE to small set", 1001),
+                            ("SINTERSTORE to set set", 1000), ("ZDIFFSTORE to 2 set small", 1000)):
+            assert pipeline(client, [text.split()] * 20) == [reply] * 20, text
+        assert pipeline(client, [["MULTI"], ["BITOP", "NOT", "to", "bits"], ["EXEC"]] * 20)[2::3] == [[size]] * 20
+        before = int(cluster.nodes[1].info("raft")["raft_commit_index"])
+        pipeline(client, [["SINTERSTORE", "to", "set", "small"], ["SDIFFSTORE", "to", "small", "set"]] * 100)
+        assert int(cluster.nodes[1].info("raft")["raft_commit_index"]) - before < 20  # these copy little
+        cluster.check_equal()
+        cluster.check_logs()
+
+
+def a_flush_that_is_slow_costs_time_and_no_error():
+    """The large value fills the cache at once, so that apply waits for all of its flush."""
+    with Cluster(1, namespaces=False, options=["--cache-size", "16mb", "--quorum-wait-ms", "3000"]) as cluster:
+        node = cluster.nodes[0]
+        disk = BadDisk(node)
+        cluster.form()
+        disk.set(DELAY, WRITE, "state", 200)
+        client = Client(node.address, patience(60))
+        client.socket.sendall(encode(["SET", "large", os.urandom(14 << 20)]) + encode(["APPEND", "next", bytes(100000)]) * 3)
+        assert client.receive() == b"OK"
+        assert node.call("STRLEN", "large", timeout=patience(60)) == 14 << 20
+        assert [client.receive() for _ in range(3)] == [100000, 200000, 300000]
+        assert disk.hits * 200 > 3000
+        disk.heal()
+        cluster.check_logs()
+
+
+TESTS = [copies_that_fit_alone_fit_in_a_pipeline, a_flush_that_is_slow_costs_time_and_no_error]
