@@ -22,12 +22,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/panic.h"
 #include "kv/kv_rocks_internal.h"
 #include "kv/kv_rocks_options.h"
 
 #define READ_BACK_BYTES ((off_t)128 << 10) /* Linux cuts one hint to the device's readahead */
+#define READ_BACK_US 1000000
 #define INGEST_DIR "ingest"
 #define TRASH_DIR INGEST_DIR "/trash" /* there every release sweeps it */
 #define WAIT_FOR_ROOM_NS 100000000
@@ -543,14 +545,16 @@ static enum status write_rows(struct kv_rocks *k, const struct kv_ingest *ingest
 
 /* RocksDB's writer drops its file from the page cache, and the C interface cannot forbid that. But
  * these are the newest rows: look-ups would wait for them block by block, and the next compaction
- * reads them in any case. A hint only; nobody waits for the reads. */
+ * reads them in any case. The hints wait while the device's queue is full, and clients may wait for
+ * the flush: so the rest of a large file is left. */
 static void read_back(const char *path)
 {
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return;
     const off_t size = lseek(fd, 0, SEEK_END);
-    for (off_t at = 0; at < size; at += READ_BACK_BYTES)
+    const uint64_t end_us = clock_boot_us() + READ_BACK_US;
+    for (off_t at = 0; at < size && clock_boot_us() < end_us; at += READ_BACK_BYTES)
         posix_fadvise(fd, at, READ_BACK_BYTES, POSIX_FADV_WILLNEED);
     close(fd);
 }
