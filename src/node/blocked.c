@@ -228,6 +228,11 @@ static void end(struct shard *s, struct blocked *b)
         set_due(s, b, shard_deadline(s, 0));
         return;
     }
+    if (b->ends && b->record.slot != NULL && shard_deadline(s, s->settled_us) > s->now_us) {
+        propose_unblock(s, b); /* the queue moves: the first one stands in it, or was lost */
+        set_due(s, b, shard_deadline(s, s->settled_us));
+        return;
+    }
     if (b->ends && b->record.slot != NULL)
         refuse_unconfirmed(s, b);
     if (b->record.slot != NULL)

@@ -147,6 +147,30 @@ static void slow_reads_do_not_keep_a_write_waiting_for_ever(void **state)
     assert_non_null(strstr(sw_reply(&requests[0]), "-UNCERTAIN"));
 }
 
+static void the_end_of_a_blpop_may_stand_in_a_queue_that_moves(void **state)
+{
+    (void)state;
+    sw_write(&w, &slow, "BLPOP list 1");
+    turns(&w);
+    for (int i = 0; i < 3; i++) { /* a batch each */
+        sw_write(&w, &requests[i], "INCR n");
+        w.now_us += 10000;
+        sw_turn(&w);
+    }
+    for (int i = 0; i < 3; i++) {
+        w.now_us += 3 * SECOND;
+        sw_receive(&w, 100);
+        sw_append(&w, 100);
+        sw_commit(&w, w.commit + 1);
+        sw_mail(&w, 100);
+        sw_turn(&w);
+        assert_true(requests[i].done);
+        assert_false(slow.done);
+    }
+    sw_settle(&w);
+    assert_string_equal(sw_reply(&slow), "*-1\r\n");
+}
+
 static void a_read_may_wait_for_the_disk_and_then_for_an_expiry(void **state)
 {
     (void)state;
@@ -173,6 +197,7 @@ int main(void)
         TEST(a_slow_command_costs_others_time_and_no_error),
         TEST(a_lost_majority_is_still_told_behind_it),
         TEST(slow_reads_do_not_keep_a_write_waiting_for_ever),
+        TEST(the_end_of_a_blpop_may_stand_in_a_queue_that_moves),
         TEST(a_read_may_wait_for_the_disk_and_then_for_an_expiry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
