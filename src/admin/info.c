@@ -632,6 +632,8 @@ void info_raft(struct server *s, struct buf *to)
     raft_fields(s, to);
     number(to, "raft_batches", s->status.batches);
     number(to, "raft_batched_requests", s->status.batched_requests);
+    number(to, "raft_resumptions", s->status.resumptions);
+    number(to, "raft_made_bytes", s->status.made_bytes);
     number(to, "raft_reads", s->status.reads);
     number(to, "raft_read_rounds", s->status.read_rounds);
     number(to, "raft_duplicates", s->status.duplicates);

@@ -310,6 +310,10 @@ static void metrics_shard(struct server *s, struct buf *to)
     counter(to, "avow_raft_batches_total", status->batches, "Batches of writes proposed here.");
     counter(to, "avow_raft_batched_requests_total", status->batched_requests,
             "Requests in them.");
+    counter(to, "avow_raft_resumptions_total", status->resumptions,
+            "Times that requests behind a full entry were proposed again.");
+    counter(to, "avow_raft_made_bytes_total", status->made_bytes,
+            "Replies, copies and changes that counted towards full entries.");
     counter(to, "avow_raft_reads_total", status->reads, "Linearizable reads.");
     counter(to, "avow_raft_read_rounds_total", status->read_rounds, "Rounds made for them.");
     counter(to, "avow_raft_duplicates_total", status->duplicates,

@@ -66,6 +66,11 @@ static inline struct queue_node *queue_next(const struct queue *q, const struct 
     return node->next == &q->ring ? NULL : node->next;
 }
 
+static inline struct queue_node *queue_prev(const struct queue *q, const struct queue_node *node)
+{
+    return node->prev == &q->ring ? NULL : node->prev;
+}
+
 static inline struct queue_node *queue_pop_front(struct queue *q)
 {
     struct queue_node *node = queue_first(q);

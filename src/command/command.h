@@ -132,9 +132,6 @@ struct element_spec {
     bool of_deadlines; /* a read needs those of fields, too; as writes do */
 };
 
-/* Which of the keys that a write only reads it goes through as a whole. */
-enum copies { COPIES_NOTHING, COPIES_ALL, COPIES_FIRST, COPIES_LEAST };
-
 struct command {
     const char *name;          /* lower case; of a subcommand, its own word */
     command_run *run;          /* NULL: CMD_LOCAL, CMD_NOT_YET, or a container of subcommands */
@@ -143,7 +140,6 @@ struct command {
     uint32_t level;            /* feature level from which on it is there; 0: always */
     uint8_t makes_much;        /* with so many arguments or more it can make much of little: in
                                   apply it is taken back if that is too much (room.h). 0: never */
-    uint8_t copies;            /* enum copies */
     uint32_t more_level;       /* below it, it takes exactly -arity arguments */
     uint32_t acl;              /* ACL categories beyond those that follow from flags */
     struct key_spec keys[KEY_SPECS_MAX]; /* up to the first without flags */

@@ -425,7 +425,7 @@ const struct command generic_commands[] = {
      .keys = {KEY(1, KEY_RO | KEY_ACCESS), KEY(2, KEY_OW | KEY_UPDATE)},
      .reads_like = "dump $1",
      .acl = ACL_KEYSPACE, .group = "generic", .since = "6.2.0", .complexity = "O(N)",
-     .makes_much = 1, .copies = COPIES_ALL,
+     .makes_much = 1,
      .summary = "Copies a key and its value."},
     {.name = "del", .run = del, .arity = -2, .flags = CMD_WRITE,
      .keys = {KEY_RANGE(1, -1, 1, KEY_RM | KEY_DELETE)},

@@ -193,8 +193,6 @@ bool keyspace_walk_of_keys_may_be_cold(struct keyspace *k, uint32_t db);
  * the last flush left it: the writes since then decide where this one goes. */
 bool keyspace_write_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name,
                                 uint64_t bytes_max);
-/* The bytes of a value in rows; 0 of others, and if memory lacks its key. */
-uint64_t keyspace_peek_size(struct keyspace *k, uint32_t db, struct bytes name);
 
 /* Where a consumer of a large queue goes on in the store's rows [lower, upper). Borrowed. */
 struct queue_place {

@@ -89,12 +89,6 @@ static bool peek_in_rows(const struct keyspace *k, struct bytes key, struct meta
     return cache_peek(k->cache, key, &row) && meta_parse(key, row, meta) && meta->version != 0;
 }
 
-uint64_t keyspace_peek_size(struct keyspace *k, uint32_t db, struct bytes name)
-{
-    struct meta meta;
-    return peek_in_rows(k, keyspace_row_key(k, db, name), &meta) ? meta.size_bytes : 0;
-}
-
 void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes name,
                            struct element_names elements, const struct missing_rows *missing)
 {

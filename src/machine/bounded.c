@@ -6,8 +6,10 @@
  *                                     bounded_end: told, or rolled back and an error
  *
  * EXEC, scripts and commands with makes_much run so, from feature level 4 on. Their room is
- * apply-bytes-max, less what others made in the same entry, since no flush comes between them, and
- * more by what the request itself has brought, which is bounded where it came in. */
+ * apply-bytes-max, and more by what the request itself has brought, which is bounded where it came
+ * in. No flush comes between the requests of an entry, so the entry needs a bound too. It is full
+ * after a small part of apply-bytes-max, and its origin proposes the rest again (node/resume.c).
+ * Below FEATURE_LEVEL_FULL_ENTRY its requests share one room instead. */
 
 #include "machine/machine_internal.h"
 
@@ -16,6 +18,9 @@
 
 #define ROOM_MIN ((uint64_t)64 << 10) /* for who comes last in an entry: 4095 take as much again */
 #define BROUGHT_TIMES 2                /* a value that replaces another counts with it */
+#define FULL_PART 16                   /* of apply-bytes-max */
+#define FULL_BYTES_MAX ((uint64_t)16 << 20) /* reads and other entries wait meanwhile */
+#define FULL_INSTRUCTIONS 10000000          /* about a tenth of a second */
 
 _Static_assert(ROOM_LEVEL == FEATURE_LEVEL_ROOM, "the command layer cannot include entry.h");
 
@@ -53,13 +58,23 @@ void bounded_init(struct machine *m)
 
 /* --- the bound -------------------------------------------------------------------------------- */
 
+bool bounded_next_request(struct machine *m)
+{
+    if (m->level < FEATURE_LEVEL_FULL_ENTRY)
+        return true;
+    m->room_taken = 0;
+    settings_refresh(&m->settings, m->keyspace);
+    return m->entry_made < MIN(m->settings.apply_bytes_max / FULL_PART, FULL_BYTES_MAX) &&
+           m->entry_instructions < FULL_INSTRUCTIONS;
+}
+
 static uint64_t room_of(const struct machine *m, const struct request *r)
 {
     uint64_t brought = 0;
     for (uint32_t i = 0; i < r->arg_count; i++)
         brought += r->args[i].size;
     const uint64_t all = m->settings.apply_bytes_max;
-    return MAX(all - MIN(all, m->entry_made), ROOM_MIN) + BROUGHT_TIMES * brought;
+    return MAX(all - MIN(all, m->room_taken), ROOM_MIN) + BROUGHT_TIMES * brought;
 }
 
 bool bounded_begin(struct machine *m, struct exec *x, const struct request *r,
@@ -84,11 +99,16 @@ void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun)
     x->made_max = 0;
     x->host = &m->exec_host;
     if (!is_over) {
-        m->entry_made += x->made + keyspace_savepoint_peak(m->keyspace);
+        m->room_taken += x->made + keyspace_savepoint_peak(m->keyspace);
+        /* Unlike the peak, this has what a row takes beside its key and value. */
+        const uint64_t made = x->made + keyspace_savepoint_bytes(m->keyspace);
+        m->entry_made += made;
+        m->made_bytes += made;
         keyspace_savepoint_end(m->keyspace);
         effects_tell(&m->effects, x);
         return;
     }
+    m->entry_made += FULL_BYTES_MAX; /* it has taken its time */
     keyspace_savepoint_roll_back(m->keyspace);
     effects_clear(&m->effects);
     x->reply = begun->reply;

@@ -241,6 +241,7 @@ static bool request_is_valid(const struct request *r, struct arena *arena)
     case REQ_CLOCK:
         return r->arg_count == 0 || request_sets_clock(r);
     case REQ_SKIP:
+    case REQ_RESUME:
         return r->arg_count == 0;
     case REQ_EVICT:
         return r->arg_count == 1 && victims_are_valid(r->args[0]);
@@ -438,6 +439,7 @@ static const char *kind_name(uint8_t kind)
         [REQ_EVICT] = "EVICT",
         [REQ_FOLLOW] = "FOLLOW",
         [REQ_LOOK] = "LOOK",
+        [REQ_RESUME] = "RESUME",
     };
     return kind < ARRAY_COUNT(names) && names[kind] != NULL ? names[kind] : "UNKNOWN";
 }

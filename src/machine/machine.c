@@ -4,7 +4,7 @@
  *                        no: skipped as a whole
  *
  * System rows: "config" the payload of the newest CONFIG entry; "origin:" node:8 (big-endian) ->
- * boot:8 batch:8 staged:4. Values are little-endian. */
+ * boot:8 batch:8 staged:4 [term:8 [stopped:1]]. Values are little-endian. */
 
 #include "machine/machine_internal.h"
 
@@ -144,6 +144,7 @@ static struct origin origin_load(struct machine *m, uint64_t node)
     return (struct origin){.boot = get_le64(at),
                            .batch = get_le64(at + 8),
                            .staged = get_le32(at + ORIGIN_ROW_STAGED),
+                           .is_stopped = row.size > ORIGIN_ROW_STOPPED,
                            .term = row.size == ORIGIN_ROW_SIZE ? 0
                                                                : get_le64(at + ORIGIN_ROW_TERM)};
 }
@@ -155,8 +156,10 @@ static void origin_store(struct machine *m, uint64_t node, const struct origin *
     put_le64(row + 8, origin->batch);
     put_le32(row + ORIGIN_ROW_STAGED, origin->staged);
     put_le64(row + ORIGIN_ROW_TERM, origin->term);
-    const size_t size =
-        m->level >= FEATURE_LEVEL_PRESENCE ? ORIGIN_ROW_SIZE_MAX : ORIGIN_ROW_SIZE;
+    row[ORIGIN_ROW_STOPPED] = 1;
+    const size_t size = origin->is_stopped                   ? ORIGIN_ROW_SIZE_MAX
+                        : m->level >= FEATURE_LEVEL_PRESENCE ? ORIGIN_ROW_STOPPED
+                                                             : ORIGIN_ROW_SIZE;
     keyspace_system_put(m->keyspace, origin_name(node, name), bytes_of(row, size));
 }
 
@@ -174,6 +177,11 @@ bool machine_origin(struct machine *m, uint64_t node, uint64_t *boot, uint64_t *
     return origin.boot != 0 || origin.batch != 0;
 }
 
+bool machine_origin_is_stopped(struct machine *m, uint64_t node)
+{
+    return origin_load(m, node).is_stopped;
+}
+
 /* Exactly once: an origin's batches are applied by rising (boot, batch), each at most once. */
 static bool is_newer(const struct entry_head *head, const struct origin *origin)
 {
@@ -184,7 +192,15 @@ static bool is_newer(const struct entry_head *head, const struct origin *origin)
 
 /* --- entries ---------------------------------------------------------------------------------- */
 
-static void apply_requests(struct run *run, struct reader *reader)
+static bool may_execute(const struct run *run, const struct request *r, uint32_t ordinal)
+{
+    if (ordinal > 1)
+        return bounded_next_request(run->machine);
+    return !run->origin->is_stopped || r->kind == REQ_RESUME || run->head->boot > run->origin->boot;
+}
+
+/* Returns how many were left out. */
+static uint32_t apply_requests(struct run *run, struct reader *reader)
 {
     struct machine *m = run->machine;
     uint32_t asked = 0, missing;
@@ -195,6 +211,10 @@ static void apply_requests(struct run *run, struct reader *reader)
                                         &missing);
         if (!request_decode(reader, &m->arena, &r))
             panic("request %u of a committed entry is malformed", ordinal);
+        if (!may_execute(run, &r, ordinal)) {
+            arena_reset(&m->arena);
+            return run->head->count - ordinal + 1;
+        }
         if (ordinal == 1 && !parts_continue(run->origin, run->head, &r))
             parts_drop(m->keyspace, run->head->origin, run->origin);
         run->request = &r;
@@ -204,9 +224,10 @@ static void apply_requests(struct run *run, struct reader *reader)
     }
     if (reader_left(reader) > 0)
         panic("a committed entry has %zu bytes behind its requests", reader_left(reader));
+    return 0;
 }
 
-static void apply_data(struct machine *m, const struct machine_entry *entry)
+static uint32_t apply_data(struct machine *m, const struct machine_entry *entry)
 {
     struct entry_head head = {0};
     struct reader reader;
@@ -214,8 +235,9 @@ static void apply_data(struct machine *m, const struct machine_entry *entry)
     if (entry_decode(entry->payload, &head, &reader, &e) != STATUS_OK)
         panic("entry %llu: %s", (unsigned long long)entry->index, e.text);
     keyspace_entry_begin(m->keyspace, entry->index, entry->term, head.clock_ms);
-    m->entry_made = 0;
+    m->entry_made = m->entry_instructions = m->room_taken = 0;
 
+    uint32_t left_out = 0;
     struct origin origin = origin_load(m, head.origin);
     struct run run = {
         .machine = m,
@@ -232,13 +254,16 @@ static void apply_data(struct machine *m, const struct machine_entry *entry)
             waiters_lose_origin(m, head.origin, head.boot - 1);
         if (head.flags & ENTRY_SETS_CLOCK && machine_level(m) >= FEATURE_LEVEL_CLOCK_SET)
             keyspace_set_clock(m->keyspace, head.clock_ms);
-        apply_requests(&run, &reader);
-        origin.term = entry->term;
+        left_out = apply_requests(&run, &reader);
+        origin.is_stopped = left_out > 0;
+        if (!origin.is_stopped || left_out < head.count) /* else its waiters were not served */
+            origin.term = entry->term;
         origin.boot = head.boot;
         origin.batch = head.batch;
         origin_store(m, head.origin, &origin);
     }
     keyspace_entry_end(m->keyspace);
+    return left_out;
 }
 
 /* What the state has in clear from below FEATURE_LEVEL_PASSWORD_HASHED. */
@@ -253,13 +278,11 @@ static void hash_password(struct keyspace *k)
         keyspace_set_setting(k, "requirepass", hashed);
 }
 
-void machine_apply(struct machine *m, const struct machine_entry *entry)
+uint32_t machine_apply(struct machine *m, const struct machine_entry *entry)
 {
     CHECK(entry->index == keyspace_applied(m->keyspace).index + 1);
-    if (entry->kind == ENTRY_DATA) {
-        apply_data(m, entry);
-        return;
-    }
+    if (entry->kind == ENTRY_DATA)
+        return apply_data(m, entry);
     if (entry->kind != ENTRY_NOOP && entry->kind != ENTRY_CONFIG)
         panic("entry %llu is of kind %u, which this build does not know",
               (unsigned long long)entry->index, entry->kind);
@@ -272,6 +295,7 @@ void machine_apply(struct machine *m, const struct machine_entry *entry)
         keyspace_system_put(m->keyspace, BYTES("config"), entry->payload);
     }
     keyspace_entry_end(m->keyspace);
+    return 0;
 }
 
 /* --- reads ------------------------------------------------------------------------------------ */
@@ -340,6 +364,11 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
 uint64_t machine_duplicates(const struct machine *m)
 {
     return m->duplicates;
+}
+
+uint64_t machine_made_bytes(const struct machine *m)
+{
+    return m->made_bytes;
 }
 
 uint64_t machine_expiries(const struct machine *m)

@@ -63,8 +63,9 @@ struct machine_entry {
 
 /* Applies the entry behind the last applied one. A malformed payload of a committed DATA entry
  * panics: it was checked before it was proposed. Entries of an origin not above its last applied
- * (boot, batch) are skipped as a whole and counted (machine_duplicates). */
-void machine_apply(struct machine *m, const struct machine_entry *entry);
+ * (boot, batch) are skipped as a whole and counted (machine_duplicates). Returns how many of its
+ * last requests were left out because it, or an earlier one of its origin, was full. */
+uint32_t machine_apply(struct machine *m, const struct machine_entry *entry);
 
 enum read_result {
     READ_DONE, READ_MET_DUE, READ_WAITS, READ_WANTS_LOG, READ_WANTS_SOURCE, READ_IS_LONG
@@ -122,8 +123,6 @@ struct cold_walks {
 bool machine_reads_much(struct machine *m, const struct command *command, const struct request *r);
 /* Another one, whose keys' rows lead to no others. */
 bool machine_reads_keys_alone(const struct command *command, const struct request *r);
-/* About what a write will copy from other keys; 0 of scripts, and of keys that memory lacks. */
-uint64_t machine_copied_bytes(struct machine *m, const struct request *r);
 void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks);
 void machine_tell_entry_walks(struct machine *m, struct bytes payload,
                               const struct cold_walks *walks);
@@ -165,6 +164,8 @@ void machine_function_counts(struct machine *m, uint64_t *libraries, uint64_t *f
 
 /* The last applied (boot, batch) of an origin node; false, and zeros: none. */
 bool machine_origin(struct machine *m, uint64_t node, uint64_t *boot, uint64_t *batch);
+/* Its requests are left out until it says REQ_RESUME, or begins a new life. */
+bool machine_origin_is_stopped(struct machine *m, uint64_t node);
 
 /* The n-th life of a node that has waiters, in no order; false behind the last. */
 bool machine_waiting_origin(const struct machine *m, uint32_t n, uint64_t *node, uint64_t *boot);
@@ -182,6 +183,7 @@ bool machine_waiter_adopt(struct machine *m, uint64_t waiter, void *record);
 bool machine_waiter_orphan(const struct machine *m, uint64_t *waiter);
 
 uint64_t machine_duplicates(const struct machine *m);
+uint64_t machine_made_bytes(const struct machine *m); /* what has filled entries: bounded.c */
 /* How many requests were applied that delete what is due. */
 uint64_t machine_expiries(const struct machine *m);
 

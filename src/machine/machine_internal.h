@@ -35,7 +35,9 @@ struct machine {
     bool makes_patches;
     struct bytes audience;      /* of the command that runs (audience.h) */
     uint64_t entry_made;        /* by the requests of this entry that are bounded */
-    uint64_t duplicates, expiries;
+    uint64_t entry_instructions; /* of its scripts */
+    uint64_t room_taken;        /* of apply-bytes-max, by those who share it with the next one */
+    uint64_t duplicates, expiries, made_bytes;
     struct scripts *scripts;
     struct function_index *functions;
     struct follow follow; /* the row, parsed */
@@ -50,7 +52,8 @@ struct machine {
 #define ORIGIN_ROW_SIZE 20 /* boot:8 batch:8 staged:4 */
 #define ORIGIN_ROW_STAGED 16
 #define ORIGIN_ROW_TERM 20 /* from FEATURE_LEVEL_PRESENCE on: term:8 */
-#define ORIGIN_ROW_SIZE_MAX 28
+#define ORIGIN_ROW_STOPPED 28 /* while it is: a byte 1 */
+#define ORIGIN_ROW_SIZE_MAX 29
 
 /* The system row of an origin: the name of its last applied batch, how many pieces of a large
  * request of it are staged as P rows, and the term of the entry (0: an older row). */
@@ -58,11 +61,13 @@ struct origin {
     uint64_t boot, batch;
     uint32_t staged;
     uint64_t term;
+    bool is_stopped;
 };
 
 static inline bool origin_row_fits(struct bytes row)
 {
-    return row.size == ORIGIN_ROW_SIZE || row.size == ORIGIN_ROW_SIZE_MAX;
+    return row.size == ORIGIN_ROW_SIZE || row.size == ORIGIN_ROW_STOPPED ||
+           (row.size == ORIGIN_ROW_SIZE_MAX && bytes_data(row)[ORIGIN_ROW_STOPPED] == 1);
 }
 
 /* One request on its way through apply. */
@@ -117,6 +122,8 @@ struct bounded { /* as it was before */
 };
 
 void bounded_init(struct machine *m);
+/* Between two requests of an entry. false: the entry is full. */
+bool bounded_next_request(struct machine *m);
 /* false: x needs no bound, or stands within one that has begun: there is nothing to end. */
 bool bounded_begin(struct machine *m, struct exec *x, const struct request *r,
                    struct bounded *begun);

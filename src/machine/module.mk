@@ -1,6 +1,6 @@
 noinst_LIBRARIES += libmachine.a
 libmachine_a_SOURCES = %D%/entry.h %D%/entry.c %D%/machine.h %D%/machine_internal.h %D%/machine.c \
-	%D%/ahead.c %D%/missing.c %D%/walks.c %D%/copied.c %D%/apply.c %D%/audience.h %D%/audience.c %D%/bounded.c %D%/effects.h %D%/effects.c %D%/transaction.c %D%/parts.c \
+	%D%/ahead.c %D%/missing.c %D%/walks.c %D%/apply.c %D%/audience.h %D%/audience.c %D%/bounded.c %D%/effects.h %D%/effects.c %D%/transaction.c %D%/parts.c \
 	%D%/follow.h %D%/follow.c %D%/import_source.c %D%/replay.c %D%/source.h %D%/source.c %D%/waiters.h %D%/waiters_index.c %D%/waiters.c \
 	%D%/verify.h %D%/verify_rows.h %D%/verify.c %D%/rdb_export.h %D%/rdb_export.c \
 	%D%/script.h %D%/script.c %D%/script_route.c %D%/script_call.c %D%/script_rehearsal.c \

@@ -114,7 +114,7 @@ static uint64_t run_batch(struct exec *x, const struct request *batch, uint64_t 
     for (uint64_t n = before; !is_refused && next_command(batch, &command); n++) {
         if (n < done && !source_is_select(command.args))
             continue;
-        had_all_room = m->entry_made == 0;
+        had_all_room = m->room_taken == 0;
         is_refused = !source_run(&source, command.args, command.arg_count);
         done += n == done && !is_refused;
     }

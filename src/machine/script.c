@@ -480,6 +480,8 @@ void script_run_and_reply(struct script_run *run, struct bytes hint)
     run->protocol = 2;
     run->was_full = settings_are_full(x->settings, x->keyspace);
     run_and_weigh(m, run);
+    if (!keyspace_is_read_only(x->keyspace)) /* a read that rides runs at its origin alone */
+        m->entry_instructions += run->instructions;
     if (run->end == SCRIPT_RUNS)
         script_effects_keep(run);
     else

@@ -54,6 +54,7 @@ struct script_run {
     struct script_effects *effects;
 
     enum script_end end;
+    uint64_t instructions; /* that it has taken */
     bool failed;          /* it ended by an error of its own; error is what to reply */
     struct buf *error;    /* "CODE text" */
     bool error_was_counted; /* told to the host: host->ran or ->refused */

@@ -522,6 +522,7 @@ static int run_on_thread(lua_State *L)
     if (status == LUA_ERRMEM && e->end == SCRIPT_RUNS)
         e->end = SCRIPT_OVER_MEMORY;
     run->end = e->end;
+    run->instructions = e->spent;
     if (e->end != SCRIPT_RUNS)
         return 0;
     if (status != 0)

@@ -125,7 +125,7 @@ static uint32_t apply_one(struct shard *s, const struct committed *committed)
     s->applying = b;
     panic_note("while it applied entry", entry.index);
     apply_mark_set(s, entry.index);
-    machine_apply(s->machine, &entry);
+    const uint32_t left_out = machine_apply(s->machine, &entry);
     panic_note(NULL, 0);
     s->applying = NULL;
 
@@ -145,6 +145,7 @@ static uint32_t apply_one(struct shard *s, const struct committed *committed)
     if (b != NULL) {
         s->phases.since_us = b->count > 0 ? batch_record(b, 0)->since_us : b->mailed_us;
         s->phases.mailed_us = b->mailed_us;
+        resume_applied(s, b, left_out);
         propose_settle(s, b);
     }
     if (duplicates != s->duplicates) {

@@ -143,20 +143,28 @@ void record_move(struct record *to, struct record *from)
     from->slot = NULL;
 }
 
+static struct bytes first_requests(const struct batch *b, uint32_t count)
+{
+    struct reader reader;
+    reader_init(&reader, buf_bytes(&b->requests));
+    for (uint32_t i = 0; i < count; i++) {
+        const bool whole = request_pass(&reader);
+        CHECK(whole);
+    }
+    return bytes_of(buf_data(&b->requests), b->requests.size - reader_left(&reader));
+}
+
 void batch_take_front(struct batch_pool *pool, struct batch *b, uint32_t count, struct batch *to)
 {
     CHECK(count <= b->count);
     CHECK(b->block == NULL);
-    struct reader reader;
-    reader_init(&reader, buf_bytes(&b->requests));
-    for (uint32_t i = 0; i < count; i++) {
+    if (count == 0)
+        return;
+    for (uint32_t i = 0; i < count; i++)
         record_move(batch_add_record(pool, to), batch_record(b, i));
-        const bool whole = request_pass(&reader);
-        CHECK(whole);
-    }
     for (uint32_t i = count; i < b->count; i++)
         record_move(batch_record(b, i - count), batch_record(b, i));
-    const size_t dropped = b->requests.size - reader_left(&reader);
+    const size_t dropped = first_requests(b, count).size;
     const size_t counted = MIN(dropped, b->size); /* of a large one, parts have left before */
     buf_consume(&b->requests, dropped);
     b->size -= counted;
@@ -165,6 +173,42 @@ void batch_take_front(struct batch_pool *pool, struct batch *b, uint32_t count, 
     pool->requests -= count;
     while (b->chunk_count > (b->count + RECORDS_PER_CHUNK - 1) / RECORDS_PER_CHUNK)
         give_chunk(pool, b->chunks[--b->chunk_count]);
+}
+
+/* Its records are the caller's to add. */
+static struct batch *closed_batch(struct batch_pool *pool, struct bytes requests)
+{
+    struct batch *b = batch_new(pool);
+    buf_append_bytes(&b->requests, requests);
+    b->size = requests.size;
+    pool->bytes += b->size;
+    b->closed = true;
+    return b;
+}
+
+struct batch *batch_split(struct batch_pool *pool, struct batch *b, uint32_t count)
+{
+    struct batch *front = closed_batch(pool, first_requests(b, count));
+    batch_take_front(pool, b, count, front);
+    return front;
+}
+
+struct batch *batch_unseal(struct batch_pool *pool, struct batch *sealed)
+{
+    CHECK(!sealed->is_spent);
+    struct batch *b = closed_batch(pool, block_bytes(sealed->block));
+    for (uint32_t i = 0; i < sealed->count; i++)
+        record_move(batch_add_record(pool, b), batch_record(sealed, i));
+    b->is_part = sealed->is_part;
+    b->has_expiry = sealed->has_expiry;
+    b->evicting_bytes = sealed->evicting_bytes;
+    b->due = sealed->due;
+    sealed->has_expiry = false;
+    sealed->evicting_bytes = 0;
+    sealed->due = NULL;
+    sealed->done = sealed->count;
+    sealed->is_spent = true;
+    return b;
 }
 
 void batch_append(struct batch_pool *pool, struct batch *to, struct batch *from)

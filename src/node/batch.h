@@ -52,10 +52,10 @@ struct batch {
     bool closed;      /* takes no more */
     bool is_large;    /* one request, to be cut into parts */
     bool is_part;
+    bool is_spent;    /* nothing of it is to be taken back: resume.c */
     bool mail_due;    /* sealed anew, not yet mailed */
     bool has_expiry;  /* holds the expiry timer's request */
     uint64_t evicting_bytes; /* that the evictions in it free */
-    uint64_t copied_bytes;   /* by its requests, from other keys: a guess */
     struct batch *due; /* reads that wait until this is applied */
 
     /* reads */
@@ -109,6 +109,12 @@ void record_move(struct record *to, struct record *from);
 
 /* The first count requests leave b; their records go to the end of to. */
 void batch_take_front(struct batch_pool *pool, struct batch *b, uint32_t count, struct batch *to);
+
+/* The first count requests of an unsealed batch become one of their own, closed, in no queue. */
+struct batch *batch_split(struct batch_pool *pool, struct batch *b, uint32_t count);
+
+/* A closed copy, in no queue, that takes over all who wait for sealed; that one is spent. */
+struct batch *batch_unseal(struct batch_pool *pool, struct batch *sealed);
 
 /* All of from goes behind what is in to; from is freed. */
 void batch_append(struct batch_pool *pool, struct batch *to, struct batch *from);

@@ -10,7 +10,8 @@
  *
  * Exactly once rests on three things: a batch may be appended in one term only; it changes its term
  * only after an entry of a newer term was applied without it; and apply lets each number of a life
- * pass once. A batch is numbered when it is mailed: whatever has no number was never proposed. */
+ * pass once. A batch is numbered when it is mailed: whatever has no number was never proposed, or
+ * was left out by apply (resume.c). */
 
 #include "node/shard_internal.h"
 
@@ -23,9 +24,6 @@
 
 #define CLOSE_BYTES (64u << 10)   /* as large as this a batch goes at once */
 #define CLOSE_REQUESTS 1024
-/* Nothing comes between the requests of an entry, and they share apply-bytes-max. Of small members
- * this is a tenth of a second. */
-#define CLOSE_COPIED_BYTES ((uint64_t)2 << 20)
 #define FEW_REQUESTS 4            /* with less outstanding there is nothing to gain by waiting */
 #define WINDOW_MAX 16             /* own blocks under way on slow networks */
 #define ROUND_US_MAX 2000 /* with a window of one batch, a round takes less as a rule */
@@ -37,6 +35,7 @@
 #define BYTES_IN_FLIGHT_MAX ((uint64_t)64 << 20)
 #define PROBE_BYTES_MAX ((uint64_t)1 << 20)
 #define REQUESTS_IN_FLIGHT_MAX ((uint64_t)1 << 20)
+#define INSTALLED_TEXT "UNCERTAIN the node was brought up to date by a snapshot, the request "
 
 /* --- in --------------------------------------------------------------------------------------- */
 
@@ -144,11 +143,7 @@ bool shard_write(struct shard *s, const struct request *request, struct reply_sl
 {
     if (!shard_admits(s, slot))
         return false;
-    const bool may_copy = request->kind == REQ_EXEC || (slot != NULL && slot->copies);
-    const uint64_t copied = may_copy ? machine_copied_bytes(s->machine, request) : 0;
-    struct batch *b = propose_add(s, request, slot);
-    b->copied_bytes += copied;
-    b->closed |= b->copied_bytes >= CLOSE_COPIED_BYTES;
+    propose_add(s, request, slot);
     fetch_for_write(s, request);
     return true;
 }
@@ -198,12 +193,12 @@ static bool may_seal(const struct shard *s)
 {
     const struct batch *b = first_unsealed(s);
     if (b == NULL || s->leader == 0 || s->sealed_count >= BATCHES_UNSETTLED_MAX ||
-        s->sealed_bytes >= BYTES_UNSETTLED_MAX || s->sealed_copied_bytes >= 2 * CLOSE_COPIED_BYTES)
+        s->sealed_bytes >= BYTES_UNSETTLED_MAX)
         return false;
     const struct batch *oldest = first_sealed(s);
     if (oldest != NULL && oldest->term < s->term)
         return false; /* it may yet commit, or has to be sealed anew first */
-    if (s->now_us < paced_until_us(s))
+    if (s->now_us < paced_until_us(s) || resume_holds_back(s))
         return false;
     if (is_full(b))
         return true;
@@ -252,7 +247,6 @@ static bool seal(struct shard *s, struct batch *b, struct bytes requests)
     s->sealed_count++;
     s->sealed_requests += b->count;
     s->sealed_bytes += requests.size;
-    s->sealed_copied_bytes += b->copied_bytes;
     s->batches++;
     s->batched_requests += b->count;
     return true;
@@ -321,6 +315,7 @@ void propose_close(struct shard *s)
     if (!mail_due(s))
         return;
     while (may_seal(s) && mailbox_room(s->o.outbox) > 0) {
+        resume_limit_first(s);
         struct batch *b = first_unsealed(s);
         if (!(b->is_large ? seal_part(s, b) : seal_whole(s, b)))
             return;
@@ -346,7 +341,6 @@ static void unseal_count(struct shard *s, const struct batch *b)
     CHECK(s->sealed_requests >= b->count);
     CHECK(s->sealed_bytes >= block_bytes(b->block).size);
     s->sealed_count--;
-    s->sealed_copied_bytes -= b->copied_bytes;
     s->sealed_requests -= b->count;
     s->sealed_bytes -= block_bytes(b->block).size;
 }
@@ -462,12 +456,15 @@ void propose_installed(struct shard *s)
         outlived(s, boot);
         return;
     }
+    const bool is_stopped = machine_origin_is_stopped(s->machine, s->o.self);
+    const char *const text = is_stopped ? INSTALLED_TEXT "may or may not have been executed"
+                                        : INSTALLED_TEXT "was executed, its reply is lost";
     struct batch *b;
     while ((b = first_sealed(s)) != NULL && b->number <= batch) {
         for (uint32_t i = 0; i < b->count; i++)
-            shard_refuse(s, batch_record(b, i),
-                         "UNCERTAIN the node was brought up to date by a snapshot, the request was "
-                         "executed, its reply is lost");
+            shard_refuse(s, batch_record(b, i), text);
+        if (is_stopped && b->due != NULL)
+            reads_entry_lost(s, b);
         propose_settle(s, b);
     }
 }

@@ -445,6 +445,8 @@ void shard_status(const struct shard *s, struct shard_status *status)
         .bytes_in_flight = s->pool.bytes,
         .batches = s->batches,
         .batched_requests = s->batched_requests,
+        .resumptions = s->resumptions,
+        .made_bytes = machine_made_bytes(s->machine),
         .reads = s->reads,
         .read_rounds = s->read_rounds,
         .duplicates = s->duplicates,

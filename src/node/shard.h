@@ -28,7 +28,6 @@ struct reply_slot {
     const void *owner; /* the connection, only compared: its reads are answered in their order also
                           when one has to wait for an expiry (§3.10). NULL: nobody's, no order */
     bool is_admitted;  /* shard_has_room() held earlier in this iteration: it is not asked again */
-    bool copies;       /* its command does (command.h) */
     /* The host sets these two in reply_begin at the latest. */
     bool is_tracked;    /* its reply must leave before its keys change: CLIENT TRACKING */
     bool is_followed;   /* its connection has a later request in flight */
@@ -221,7 +220,7 @@ struct shard_status {
     uint64_t ended_in; /* the entry in which the last start ended, until it is ready; 0 = none */
     bool ready; /* what the first leader it knew had committed at contact is applied */
     uint64_t requests_in_flight, bytes_in_flight;
-    uint64_t batches, batched_requests, reads, read_rounds, duplicates;
+    uint64_t batches, batched_requests, resumptions, made_bytes, reads, read_rounds, duplicates;
     uint64_t flushes, last_flush_ms, installs;
     bool flush_running;
     bool flush_failed; /* for want of space, a moment ago */

@@ -156,7 +156,9 @@ struct shard {
     struct queue unsealed; /* struct batch; the last one may be open */
     struct queue sealed;   /* struct batch, by number; the first is applied next */
     uint32_t sealed_count;
-    uint64_t sealed_requests, sealed_bytes, sealed_copied_bytes;
+    uint32_t requests_max; /* of a batch, after a full entry; 0: no such limit */
+    uint64_t resumptions;
+    uint64_t sealed_requests, sealed_bytes;
     uint64_t next_number, settled_number, settled_us;
     uint64_t slow_until_us; /* when slow commands last ended: shard_deadline() */
     uint64_t slow_turns;    /* while a batch waits and no entry is applied */
@@ -275,6 +277,15 @@ void propose_passed_over(struct shard *s, struct batch *b);       /* it was not,
 void propose_installed(struct shard *s); /* batches that a snapshot has executed */
 uint64_t propose_due_us(const struct shard *s);
 void propose_free_all(struct shard *s);
+
+/* --- resume.c --------------------------------------------------------------------------------- */
+
+/* Before b, the first sealed batch, is settled. left_out: as machine_apply() returns it. */
+void resume_applied(struct shard *s, const struct batch *b, uint32_t left_out);
+/* What follows a full entry is likely to fill the next, and all behind that would be logged in
+ * vain. So for a while one batch goes at a time, at first of as many requests as have fitted. */
+bool resume_holds_back(const struct shard *s);
+void resume_limit_first(struct shard *s); /* of the unsealed batches */
 
 /* --- apply_loop.c ----------------------------------------------------------------------------- */
 

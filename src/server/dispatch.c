@@ -154,7 +154,6 @@ enum dispatch dispatch_route(struct incoming *in, const struct request *request,
                              route_function *route)
 {
     struct slot *slot = dispatch_slot(in);
-    slot->shard.copies = in->command->copies != COPIES_NOTHING;
     if (route(slot, request))
         return DISPATCH_TAKEN;
     slot_pop(slot);

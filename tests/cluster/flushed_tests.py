@@ -5,7 +5,7 @@ import os
 import random
 import shutil
 
-from avow import Client, Cluster, Skipped
+from avow import Client, Cluster, Skipped, patience
 from cold_tests import pipeline
 from import_tests import Source
 
@@ -56,6 +56,26 @@ def walks_ranks_and_joins_answer_as_redis():
         cluster.check_logs()
 
 
+def a_script_pays_the_same_wherever_the_rows_are():
+    """Its instructions, which os.clock() shows, and what it makes decide where an entry is full."""
+    script = "redis.call('incr', 'runs') redis.call(unpack(ARGV)) redis.call('set', 'paid', os.clock())"
+    others = ["SRANDMEMBER s 20", "SRANDMEMBER t -3", "SPOP t 2", "ZRANDMEMBER y 5", "HRANDFIELD h 9", "ZPOPMIN y", "ZPOPMAX z 3",
+              "RANDOMKEY", "SCAN 0", "SSCAN s 0 COUNT 200", "SORT l LIMIT 5 5", "COPY z copy REPLACE", "LPOP l 2", "DUMP z"]
+    chance = random.Random(1)
+    with Cluster(3, namespaces=False) as cluster:
+        cluster.nodes[1].options = ["--cache-size", "512kb"]
+        cluster.form()
+        client = Client(cluster.nodes[0].address, patience(60))
+        pipeline(client, [text.split() for n in range(ELEMENTS) for text in additions(chance, n)])
+        for _ in range(4):
+            client.call("SAVE")
+            texts = 2 * others + [some_command(chance) for _ in range(150)]
+            pipeline(client, [["EVAL", script, 0, *text.split()] for text in texts])
+        cluster.check_equal()
+        assert len({node.info("raft")["raft_made_bytes"] for node in cluster.nodes}) == 1
+        cluster.check_logs()
+
+
 def bits_of_long_strings_of_any_length():
     chance = random.Random(1)
     with Cluster(1, namespaces=False) as cluster:
@@ -79,4 +99,4 @@ def bits_of_long_strings_of_any_length():
             assert client.call("BITPOS", "a", 1) == client.call("BITPOS", "b", 0, place // 9) == place
 
 
-TESTS = [walks_ranks_and_joins_answer_as_redis, bits_of_long_strings_of_any_length]
+TESTS = [walks_ranks_and_joins_answer_as_redis, a_script_pays_the_same_wherever_the_rows_are, bits_of_long_strings_of_any_length]

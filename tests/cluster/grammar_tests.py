@@ -12,6 +12,7 @@ from typing import Any
 
 from avow import Client, Cluster, Node
 from bulk_tests import check_sound
+from snapshot_tests import wait_for
 
 SEED = int(os.environ.get("AVOW_GRAMMAR_SEED", "1"))
 ROUNDS = int(os.environ.get("AVOW_GRAMMAR_ROUNDS", "8"))
@@ -28,7 +29,7 @@ EDGES = ["-2", "65536", "2147483648", "4294967296", "9223372036854775807", "-922
 TEXTS = ["a", "a", "g", "g", "1", "", "*", "-", "+", "$", ">", "0", "1-1", "2-0", "(1", "[a", "u8", "x" * 100]
 DOUBLES = ["0", "1", "13.5", "-1", "38", "1e300", "inf", "-inf", "nan"]
 READS = "return redis.pcall(unpack(ARGV))"
-WRITES = "redis.call('set', 'written', 1) redis.call('set', 'reply', cmsgpack.pack(redis.pcall(unpack(ARGV))))"
+WRITES = "redis.call('set', 'written', 1) redis.call('set', 'reply', cmsgpack.pack(redis.pcall(unpack(ARGV)), os.clock()))"
 
 Words = list[str]
 
@@ -134,6 +135,7 @@ def run_to_the_end(node: Node, requests: list[Words]) -> None:
 def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
     chance = random.Random(SEED)
     with Cluster(3, namespaces=False, options=OPTIONS) as cluster:
+        cluster.nodes[2].options = ["--cache-size", "1mb"]
         cluster.form()
         cluster.nodes[0].call("CONFIG", "SET", "apply-bytes-max", "4mb")
         cluster.nodes[0].call("ACL", "SETUSER", "limited", "on", "nopass", "+@all", "~*:0", "%R~*:1", "~written", "&a", "db=0")
@@ -156,6 +158,8 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
         for waiter in waiters:
             waiter.close()
         cluster.check_equal()
+        wait_for("the nodes charge unlike, and would find an entry full at different requests",
+                 lambda: len({node.info("raft")["raft_made_bytes"] for node in cluster.nodes}) == 1, 10)
         cluster.nodes[1].kill()
         cluster.nodes[1].start()
         cluster.wait_writable(120)

@@ -141,6 +141,7 @@ FIGURES = {
     "raft_log_syncs_in_place": "avow_raft_log_syncs_in_place_total",
     "raft_log_syncs": "avow_raft_log_syncs_total", "raft_log_sync_last_usec": "avow_raft_log_sync_last_seconds",
     "raft_log_sync_max_usec": "avow_raft_log_sync_max_seconds", "raft_batches": "avow_raft_batches_total",
+    "raft_resumptions": "avow_raft_resumptions_total", "raft_made_bytes": "avow_raft_made_bytes_total",
     "raft_batched_requests": "avow_raft_batched_requests_total", "raft_reads": "avow_raft_reads_total",
     "raft_read_rounds": "avow_raft_read_rounds_total", "raft_duplicates": "avow_raft_duplicates_total",
     "raft_requests_in_flight": "avow_raft_requests_in_flight", "raft_flushes": "avow_flushes_total",

@@ -1,7 +1,9 @@
 """overload_tests.py -- clients ask for more than healthy nodes can do at once: they wait, and get no errors."""
+import contextlib
 import os
+from concurrent.futures import ThreadPoolExecutor, wait
 
-from avow import Client, Cluster, encode, patience
+from avow import Client, Cluster, ReplyError, encode, patience
 from cold_tests import pipeline
 from shim import DELAY, WRITE, BadDisk
 
@@ -24,6 +26,34 @@ def copies_that_fit_alone_fit_in_a_pipeline():
         cluster.check_logs()
 
 
+def scripts_and_transactions_that_fit_alone_run_once_and_in_order():
+    """On all nodes at once, with requests in parts and reads among them, while leaders change."""
+    def work(node):
+        client, key, commands, expected = Client(node.address, patience(60)), "n:%d" % node.port, [], []
+        for i in range(0, 180, 3):
+            commands += [["EVAL", rewrite, 2, "document", key], ["MULTI"], ["GET", "document"], ["INCR", key], ["EXEC"],
+                         ["SORT", "list", "ALPHA", "STORE", "sorted"], ["INCR", key], ["GET", key],
+                         ["SET", "other", bytes(2500000 if i == 30 else 1)]]
+            expected += [i + 1, b"OK", b"QUEUED", b"QUEUED", [document, i + 2], 100, i + 3, b"%d" % (i + 3), b"OK"]
+        assert pipeline(client, commands) == expected
+
+    rewrite = "redis.call('SET', KEYS[1], redis.call('GET', KEYS[1])) return redis.call('INCR', KEYS[2])"
+    document = os.urandom(100000)
+    with Cluster(3, namespaces=False, options=["--apply-bytes-max", "2mb"]) as cluster, ThreadPoolExecutor(3) as pool:
+        cluster.form()
+        cluster.nodes[0].call("SET", "document", document)
+        cluster.nodes[0].call("RPUSH", "list", *(b"%01000d" % i for i in range(100)))
+        works = [pool.submit(work, node) for node in cluster.nodes]
+        while wait(works, 0.2).not_done:
+            with contextlib.suppress(ReplyError):  # the last one is not over
+                cluster.nodes[0].call("RAFT", "TRANSFER", timeout=patience(60))
+        for each in works:
+            each.result()
+        assert all(int(node.info("raft")["raft_resumptions"]) > 0 for node in cluster.nodes)
+        cluster.check_equal()
+        cluster.check_logs()
+
+
 def a_flush_that_is_slow_costs_time_and_no_error():
     """The large value fills the cache at once, so that apply waits for all of its flush."""
     with Cluster(1, namespaces=False, options=["--cache-size", "16mb", "--quorum-wait-ms", "3000"]) as cluster:
@@ -41,4 +71,5 @@ def a_flush_that_is_slow_costs_time_and_no_error():
         cluster.check_logs()
 
 
-TESTS = [copies_that_fit_alone_fit_in_a_pipeline, a_flush_that_is_slow_costs_time_and_no_error]
+TESTS = [copies_that_fit_alone_fit_in_a_pipeline, scripts_and_transactions_that_fit_alone_run_once_and_in_order,
+         a_flush_that_is_slow_costs_time_and_no_error]

@@ -19,6 +19,7 @@
 
 #define GAP_MAX_US 4000
 #define REST_MAX_US 300000
+#define FILLING_SEEDS 5 /* one of so many has full entries */
 
 static struct bytes key_of(uint32_t number, char name[static 24])
 {
@@ -58,7 +59,10 @@ static void complete(struct sim *s, struct sim_call *call, const char *text)
     p->in_flight--;
     if (strncmp(text, "-UNCERTAIN", 10) == 0) {
         s->errors_uncertain++;
-        p->unknown += c->increments;
+        if (strstr(text, "was executed") != NULL)
+            p->incremented += c->increments;
+        else
+            p->unknown += c->increments;
         return;
     }
     if (sim_is_refusal(text)) {
@@ -96,11 +100,40 @@ static struct sim_pipe_call *free_call(struct sim_pipe *p)
     return NULL;
 }
 
+static void submit(struct sim_pipe *p, struct sim_pipe_call *c, const struct request *r)
+{
+    p->in_flight++;
+    if (!sim_submit(p->at, &c->call, r, WAY_WRITE))
+        p->in_flight--;
+}
+
+/* Once the first two have run, the third fills its entry, and stops its origin (node/resume.c). */
+static void send_filling(struct sim *s, struct sim_pipe *p, struct sim_pipe_call *c)
+{
+    const struct bytes setting[] = {BYTES("apply-bytes-max"), BYTES("1048576")};
+    const struct bytes source[] = {BYTES("SETBIT"), BYTES("zeros"), BYTES("600000"), BYTES("0")};
+    const struct bytes copy[] = {BYTES("BITOP"), BYTES("NOT"), BYTES("ones"), BYTES("zeros")};
+    const struct request requests[] = {
+        {.kind = REQ_SETTING, .args = setting, .arg_count = ARRAY_COUNT(setting)},
+        {.kind = REQ_COMMAND, .args = source, .arg_count = ARRAY_COUNT(source)},
+        {.kind = REQ_COMMAND, .args = copy, .arg_count = ARRAY_COUNT(copy)},
+    };
+    const uint64_t drawn = sim_random(s, 6);
+    c->increments = c->judged = false;
+    submit(p, c, &requests[MIN(drawn, 2)]);
+}
+
 static void send_one(struct sim *s, struct sim_pipe *p)
 {
     struct sim_pipe_call *c = free_call(p);
     if (c == NULL)
         return;
+    if (s->options.seed % FILLING_SEEDS == 0 &&
+        machine_level(shard_machine(p->at->shard)) >= FEATURE_LEVEL_FULL_ENTRY &&
+        sim_random(s, 20) == 0) {
+        send_filling(s, p, c);
+        return;
+    }
     char name[24];
     c->increments = sim_random(s, 3) != 0;
     c->judged = c->increments || sim_random(s, 3) != 0;
@@ -109,9 +142,7 @@ static void send_one(struct sim *s, struct sim_pipe *p)
                                    c->judged ? key_of(p->number, name) : brief_key(s, name)};
     const struct request r = {.kind = REQ_COMMAND, .args = words, .arg_count = 2,
                               .flags = c->increments ? 0 : REQUEST_READ};
-    p->in_flight++;
-    if (!sim_submit(p->at, &c->call, &r, WAY_WRITE))
-        p->in_flight--;
+    submit(p, c, &r);
 }
 
 /* A node is left only when it has answered all, or died. */
