@@ -21,7 +21,7 @@ static struct level *level_at(struct cache *c, int i)
 {
     struct level *l = &c->level;
     if (i > 0)
-        l = c->cut != NULL && !c->cut->is_ingested ? &c->cut->level : NULL;
+        l = cache_is_flushing(c) ? &c->cut->level : NULL;
     if (l != NULL && l->ungrouped > 0)
         level_group_rows(l);
     return l;

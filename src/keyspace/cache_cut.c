@@ -371,14 +371,9 @@ void cache_cut_abandon(struct cache *c, struct cache_cut *cut)
 
 /* --- room for changes while a cut is written -------------------------------------------------- */
 
-static bool is_flushing(const struct cache *c)
-{
-    return c->cut != NULL && !c->cut->is_ingested;
-}
-
 void cache_look_at_cut(struct cache *c)
 {
-    if (!is_flushing(c))
+    if (!cache_is_flushing(c))
         return;
     const size_t taken = atomic_load(&c->cut->taken_bytes);
     c->cut->is_moving = taken != c->cut->seen_bytes || atomic_load(&c->cut->is_sorting);
@@ -387,12 +382,12 @@ void cache_look_at_cut(struct cache *c)
 
 bool cache_cut_is_moving(const struct cache *c)
 {
-    return is_flushing(c) && c->cut->is_moving;
+    return cache_is_flushing(c) && c->cut->is_moving;
 }
 
 size_t cache_unflushed_bytes(const struct cache *c)
 {
-    return c->dirty_bytes + (is_flushing(c) ? c->frozen_bytes : 0);
+    return c->dirty_bytes + (cache_is_flushing(c) ? c->frozen_bytes : 0);
 }
 
 /* Half of the room is there at once, the rest as the cut is written. So writers that are quicker
@@ -402,7 +397,7 @@ bool cache_is_pressed(const struct cache *c)
     const size_t bytes_max = c->size_bytes / 4 * 3;
     if (cache_unflushed_bytes(c) > bytes_max)
         return true;
-    if (!is_flushing(c))
+    if (!cache_is_flushing(c))
         return false;
     const size_t half = MIN(bytes_max - c->frozen_bytes, c->size_bytes / 2) / 2;
     const size_t seen = c->cut->seen_bytes;

@@ -141,6 +141,11 @@ struct cache {
     uint64_t hits, misses, evictions, passed;
 };
 
+static inline bool cache_is_flushing(const struct cache *c)
+{
+    return c->cut != NULL && !c->cut->is_ingested;
+}
+
 /* How far the worker has come with the cut; once a turn. */
 void cache_look_at_cut(struct cache *c);
 

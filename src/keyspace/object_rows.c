@@ -31,14 +31,9 @@ static struct bytes key_in(struct keyspace *k, uint64_t version, uint8_t space, 
     return buf_bytes(key);
 }
 
-static struct bytes row_key(struct object *o, uint8_t space, struct bytes subkey)
-{
-    return key_in(o->keyspace, o->version, space, subkey);
-}
-
 struct bytes rows_key(struct object *o, uint8_t space, struct bytes subkey)
 {
-    return row_key(o, space, subkey);
+    return key_in(o->keyspace, o->version, space, subkey);
 }
 
 static void ask_for_score(struct keyspace *k, uint64_t version, double score, struct bytes member)
@@ -128,7 +123,7 @@ void object_probe_end(struct object *o)
 bool object_peek(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value)
 {
     CHECK(o->keyspace->probe != NULL);
-    return cache_peek(o->keyspace->cache, row_key(o, space, subkey), value);
+    return cache_peek(o->keyspace->cache, rows_key(o, space, subkey), value);
 }
 
 static bool lacks_chunks(struct keyspace *k, const struct meta *string)
@@ -192,7 +187,7 @@ bool keyspace_write_may_be_cold(struct keyspace *k, uint32_t db, struct bytes na
 
 void rows_ask(struct object *o, uint8_t space, struct bytes subkey)
 {
-    cache_ask(o->keyspace->cache, row_key(o, space, subkey));
+    cache_ask(o->keyspace->cache, rows_key(o, space, subkey));
 }
 
 bool item_get(struct keyspace *k, struct bytes key, struct bytes *value)
@@ -206,7 +201,7 @@ bool item_get(struct keyspace *k, struct bytes key, struct bytes *value)
 
 bool rows_get(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value)
 {
-    return item_get(o->keyspace, row_key(o, space, subkey), value);
+    return item_get(o->keyspace, rows_key(o, space, subkey), value);
 }
 
 bool item_glance(struct keyspace *k, struct bytes key, struct bytes *value)
@@ -216,13 +211,13 @@ bool item_glance(struct keyspace *k, struct bytes key, struct bytes *value)
 
 bool rows_glance(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value)
 {
-    return item_glance(o->keyspace, row_key(o, space, subkey), value);
+    return item_glance(o->keyspace, rows_key(o, space, subkey), value);
 }
 
 static void know(struct object *o, uint8_t space, struct bytes subkey, const struct bytes *value)
 {
     if (o->keyspace->savepoint_count > 0)
-        cache_know(o->keyspace->cache, row_key(o, space, subkey), value);
+        cache_know(o->keyspace->cache, rows_key(o, space, subkey), value);
 }
 
 /* The space in which (value, subkey) follows a row of space; 0: none does. */
@@ -242,7 +237,7 @@ static void follow(struct object *o, uint8_t space, struct bytes value, struct b
     buf_append_bytes(joined, value);
     buf_append_bytes(joined, subkey);
     know(o, space, buf_bytes(joined), put ? NULL : &BYTES_NONE);
-    const struct bytes key = row_key(o, space, buf_bytes(joined));
+    const struct bytes key = rows_key(o, space, buf_bytes(joined));
     if (put)
         keyspace_row_put(o->keyspace, key, BYTES_NONE);
     else
@@ -257,12 +252,12 @@ static void follow(struct object *o, uint8_t space, struct bytes value, struct b
 
 void rows_put_plain(struct object *o, uint8_t space, struct bytes subkey, struct bytes value)
 {
-    keyspace_row_put(o->keyspace, row_key(o, space, subkey), value);
+    keyspace_row_put(o->keyspace, rows_key(o, space, subkey), value);
 }
 
 void rows_del_plain(struct object *o, uint8_t space, struct bytes subkey)
 {
-    keyspace_row_del(o->keyspace, row_key(o, space, subkey));
+    keyspace_row_del(o->keyspace, rows_key(o, space, subkey));
 }
 
 /* old: the row that is there, NULL: none is. */
@@ -281,7 +276,7 @@ static void put_row(struct object *o, uint8_t space, struct bytes subkey, struct
             follow(o, follower, *old, subkey, false);
         follow(o, follower, value, subkey, true);
     }
-    keyspace_row_put(o->keyspace, row_key(o, space, subkey), value);
+    keyspace_row_put(o->keyspace, rows_key(o, space, subkey), value);
 }
 
 bool rows_put(struct object *o, uint8_t space, struct bytes subkey, struct bytes value)
@@ -309,7 +304,7 @@ static void del_row(struct object *o, uint8_t space, struct bytes subkey, struct
     o->count -= space_is_counted(space);
     if (following(o, space) != 0)
         follow(o, following(o, space), value, subkey, false);
-    keyspace_row_del(o->keyspace, row_key(o, space, subkey));
+    keyspace_row_del(o->keyspace, rows_key(o, space, subkey));
 }
 
 bool rows_del(struct object *o, uint8_t space, struct bytes subkey)
@@ -334,7 +329,7 @@ void object_know_member(struct object *zset, struct bytes scored)
     struct cache *cache = zset->keyspace->cache;
     const struct bytes score = bytes_of(scored.data, SCORE_SIZE);
     if (!object_is_packed(zset) && !cache_has_all(cache) && cache_has_room(cache))
-        cache_know(cache, row_key(zset, SPACE_MEMBER, bytes_from(scored, SCORE_SIZE)), &score);
+        cache_know(cache, rows_key(zset, SPACE_MEMBER, bytes_from(scored, SCORE_SIZE)), &score);
 }
 
 void rows_del_known(struct object *o, uint8_t space, struct bytes subkey, struct bytes value)
@@ -382,7 +377,7 @@ void rows_seek(struct object *o, struct object_cursor *cursor, struct bytes from
 {
     open_space(o, cursor);
     if (from.size > 0)
-        cache_cursor_seek(&cursor->rows, row_key(o, cursor->space, from));
+        cache_cursor_seek(&cursor->rows, rows_key(o, cursor->space, from));
 }
 
 void rows_seek_hash(struct object *o, struct object_cursor *cursor, uint64_t hash)
@@ -420,7 +415,7 @@ uint64_t object_leap(struct object_cursor *cursor, uint64_t count, struct bytes 
     struct object *o = cursor->object;
     if (cursor->packed || !cursor->rows.has_windows || o->hides_due)
         return 0;
-    const struct bytes key = stop.size == 0 ? stop : row_key(o, cursor->space, stop);
+    const struct bytes key = stop.size == 0 ? stop : rows_key(o, cursor->space, stop);
     const uint64_t rows = cache_cursor_leap(&cursor->rows, count, key);
     o->keyspace->touched += rows;
     return rows;
@@ -433,7 +428,7 @@ void object_load(struct object *o, uint8_t space, struct bytes from, enum direct
     struct cache *cache = o->keyspace->cache;
     struct object_cursor cursor;
     struct bytes key, value;
-    if (object_is_packed(o) || count < LOADED_MIN || !cache_lacks(cache, row_key(o, space, from)))
+    if (object_is_packed(o) || count < LOADED_MIN || !cache_lacks(cache, rows_key(o, space, from)))
         return;
     object_seek(o, &cursor, space, from, direction);
     for (; count > 0 && cache_cursor_next(&cursor.rows, &key, &value); count--)
@@ -469,7 +464,7 @@ void object_read_ahead(struct object *o, uint8_t space, struct bytes from, enum 
 {
     if (!is_watched(o))
         return;
-    const struct bytes key = row_key(o, space, from);
+    const struct bytes key = rows_key(o, space, from);
     if (cache_lacks(o->keyspace->cache, key))
         tell_place(o, space,
                    (struct queue_place){.key = key, .direction = direction, .consumer = consumer});

@@ -358,12 +358,10 @@ static bool walk_seek(struct kv_iterator *i, struct bytes key)
 static bool walk_seek_back(struct kv_iterator *i, struct bytes key)
 {
     struct walk *w = walk_of(i);
-    if (bytes_compare(key, w->range.to) < 0) {
-        buf_set(&w->edge, key);
-        buf_append_u8(&w->edge, 0);
-    } else {
+    if (bytes_compare(key, w->range.to) < 0)
+        window_edge_behind(&w->edge, key, true);
+    else
         buf_set(&w->edge, w->range.to);
-    }
     return go_from_edge(w, false, false);
 }
 

@@ -917,7 +917,6 @@ static void a_small_walk_asks_the_store_once_after_each_flush(void **state)
     kv_mem_disk_free(disk);
 }
 
-/* Who looks for a row that is not there mostly makes it next: one look leaves nothing behind. */
 static void room_for_changes_grows_as_the_cut_is_written(void **state)
 {
     (void)state;
@@ -982,6 +981,7 @@ static void windows_take_the_memory_that_rows_leave(void **state)
     kv_mem_disk_free(disk);
 }
 
+/* Who looks for a row that is not there mostly makes it next: one look leaves nothing behind. */
 static void an_absent_row_is_kept_when_it_is_asked_for_again(void **state)
 {
     (void)state;
