@@ -12,7 +12,7 @@
 #define LOOK_BYTES ((size_t)64 << 10) /* written between looks: a new file gets its zeros soon, and
                                        * a log that is hardly written need not be filled */
 #define FILL_BYTES ((size_t)512 << 10)
-#define LARGE_WRITE_BYTES (FILL_BYTES / 2) /* to write it twice costs more than the inode */
+#define LARGE_WRITE_BYTES ((size_t)64 << 10) /* to write it twice costs more than the inode */
 #define PIECE_BYTES ((size_t)64 << 10)
 #define WAL_BLOCK 32768 /* RocksDB's log::kBlockSize */
 #define WAL_HEADER 7    /* of each piece of a record; as much may be left before the next block */
