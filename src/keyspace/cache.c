@@ -590,7 +590,7 @@ static void evict(struct cache *c)
         left = 2 * table_bucket_count(&c->table); /* nothing that is clean stays */
     for (; left > 0; left--) {
         const bool has_clean = c->bytes > c->dirty_bytes + c->frozen_bytes;
-        const bool is_short = has_clean && c->bytes > c->size_bytes;
+        const bool is_short = has_clean && c->bytes + c->windows_earned > c->size_bytes;
         if (!is_short && !(sweeping && left > EVICT_PER_TURN - SWEEP_PER_TURN))
             break;
         evict_bucket(c, is_short);

@@ -114,6 +114,8 @@ struct cache {
     uint64_t ingest_epoch;  /* images of this epoch or before are stale; 0: none was ingested */
     struct kv_windows *windows; /* of the store since the last ingest; NULL: none yet */
     struct kv_windows *stale_windows; /* of before, until their last slice is freed */
+    size_t windows_earned;            /* bytes of size_bytes that clean rows leave to them */
+    uint64_t windows_lap;             /* of the hand, as they know it */
     struct gaps gaps;       /* between rows that can be seen, in any source */
     uint64_t fresh_version; /* items of this version on are not in the store */
     enum { WARM_NOT_YET, WARM_READING, WARM, WARM_NEVER } warmth; /* WARM: the notes count */

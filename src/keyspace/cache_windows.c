@@ -1,11 +1,13 @@
 /* cache_windows.c -- the memory of windows (kv/kv_windows.h): a share beside the cache's size, and
- * what rows leave of that size. Rows never give way to them. */
+ * what rows leave of that size. Once rows are evicted anyway, they give way to windows that
+ * are used again within a lap of the hand, as they would to other rows. */
 
 #include "keyspace/cache_rows.h"
 
 #include "kv/kv_windows.h"
 
 #define WINDOWS_SHARE 32
+#define EARNED_SHARE 4 /* at most; the rest may all be changes */
 
 static size_t bytes_of_windows(const struct kv_windows *windows)
 {
@@ -48,8 +50,23 @@ void cache_free_windows(struct cache *c)
     free_stale(c);
 }
 
+/* A lap takes only a part of it away: after a flush the windows have to be read again first. */
+static void note_earned(struct cache *c)
+{
+    const size_t reused = c->windows == NULL ? 0 : kv_windows_reused_bytes(c->windows);
+    if (c->windows_lap != c->lap) {
+        c->windows_lap = c->lap;
+        c->windows_earned /= 2;
+        if (c->windows != NULL)
+            kv_windows_begin_lap(c->windows);
+    }
+    const size_t earned_max = c->has_evicted ? c->size_bytes / EARNED_SHARE : 0;
+    c->windows_earned = MIN(MAX(c->windows_earned, reused), earned_max);
+}
+
 void cache_trim_windows(struct cache *c)
 {
+    note_earned(c);
     if (c->stale_windows != NULL) {
         kv_windows_resize(c->stale_windows, 0);
         if (kv_windows_bytes(c->stale_windows) == 0)

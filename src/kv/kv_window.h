@@ -18,6 +18,7 @@ struct window {
     const uint8_t *data;    /* keys and values */
     size_t bytes;           /* of its memory */
     uint32_t references, count;
+    uint32_t lap; /* in which it was last counted as reused; 0: never */
     bool is_used;
     struct window_row {
         uint16_t at, key_size, value_size;

@@ -21,7 +21,8 @@
 struct kv_windows {
     struct kv *kv;
     struct window_set set;
-    size_t walks, seeks;
+    size_t walks, seeks, reused_bytes;
+    uint32_t lap;
     struct place {
         uint32_t hash, seeks;
     } places[PLACES];
@@ -54,6 +55,7 @@ struct kv_windows *kv_windows_new(struct kv *kv, size_t bytes_max)
 {
     struct kv_windows *all = xcalloc(1, sizeof(*all));
     all->kv = kv;
+    all->lap = 1;
     window_set_init(&all->set, bytes_max);
     return all;
 }
@@ -70,6 +72,25 @@ void kv_windows_free(struct kv_windows *all)
 size_t kv_windows_bytes(const struct kv_windows *all)
 {
     return all->set.bytes;
+}
+
+size_t kv_windows_reused_bytes(const struct kv_windows *all)
+{
+    return MIN(all->reused_bytes, all->set.bytes);
+}
+
+void kv_windows_begin_lap(struct kv_windows *all)
+{
+    all->lap++;
+    all->reused_bytes = 0;
+}
+
+static void note_use(struct kv_windows *all, struct window *window)
+{
+    if (window->lap != all->lap)
+        all->reused_bytes += window->bytes;
+    window->lap = all->lap;
+    window->is_used = true;
 }
 
 void kv_windows_resize(struct kv_windows *all, size_t bytes_max)
@@ -119,8 +140,10 @@ static void read_window(struct walk *w, struct bytes edge, bool forward)
         is_within(bounds, entry_of(ahead->range, forward), forward))
         *(forward ? &bounds.to : &bounds.from) = entry_of(ahead->range, forward);
     struct window *window = window_read(w->all->kv, bounds, edge, forward);
-    if (window != NULL) /* who needs rows that cannot be read will meet the error */
-        window->is_used = true;
+    if (window == NULL) /* who needs rows that cannot be read will meet the error */
+        return;
+    window->is_used = true;
+    window->lap = w->all->lap;
     window_set_add(&w->all->set, window);
 }
 
@@ -288,7 +311,7 @@ static bool go_from_edge(struct walk *w, bool forward, bool goes_on)
                 continue;
             return w->is_on_row_below;
         }
-        window->is_used = true;
+        note_use(w->all, window);
         const uint32_t before = window_count_before(window, buf_bytes(&w->edge));
         if (forward ? before < window->count : before > 0) {
             w->at = forward ? before : before - 1;

@@ -23,6 +23,9 @@ struct kv_windows;
 struct kv_windows *kv_windows_new(struct kv *kv, size_t bytes_max);
 void kv_windows_free(struct kv_windows *all); /* no iterator may be left; NULL is fine */
 size_t kv_windows_bytes(const struct kv_windows *all);
+/* Of those that a later walk came by since the lap began. What was only read ahead is not. */
+size_t kv_windows_reused_bytes(const struct kv_windows *all);
+void kv_windows_begin_lap(struct kv_windows *all);
 /* Frees a slice of what is too much; does not use the database. */
 void kv_windows_resize(struct kv_windows *all, size_t bytes_max);
 

@@ -954,6 +954,17 @@ static size_t window_bytes_after_turns(struct cache *c)
     return stats.window_bytes;
 }
 
+static void walk_numbered(struct cache *c, int count)
+{
+    struct cache_cursor cursor;
+    struct bytes key, value;
+    cache_cursor_open(c, &cursor, BYTES("A"), BYTES("B"), FORWARD);
+    cache_cursor_expect_many(&cursor);
+    for (int i = 0; i < count; i++)
+        assert_true(cache_cursor_next(&cursor, &key, &value));
+    cache_cursor_close(&cursor);
+}
+
 static void windows_take_the_memory_that_rows_leave(void **state)
 {
     (void)state;
@@ -964,18 +975,52 @@ static void windows_take_the_memory_that_rows_leave(void **state)
     for (int i = 0; i < ROWS; i++)
         put_numbered(c, 'A', i, VALUE);
     flush(c, kv);
-    struct cache_cursor cursor;
-    struct bytes key, value;
-    cache_cursor_open(c, &cursor, BYTES("A"), BYTES("B"), FORWARD);
-    cache_cursor_expect_many(&cursor);
-    for (int i = 0; i < ROWS; i++)
-        assert_true(cache_cursor_next(&cursor, &key, &value));
-    cache_cursor_close(&cursor);
+    walk_numbered(c, ROWS);
     assert_in_range(window_bytes_after_turns(c), ROWS * VALUE, 2 * ROWS * VALUE);
     put_numbered(c, 'B', 0, SIZE);
     assert_in_range(window_bytes_after_turns(c), 1, SIZE / 32);
     flush(c, kv);
     assert_int_equal(window_bytes_after_turns(c), 0);
+    cache_free(c);
+    kv_close(kv);
+    kv_mem_disk_free(disk);
+}
+
+/* Writes and flushes half a megabyte times; returns what rows take then. */
+static size_t crowd_with_rows(struct cache *c, struct kv *kv, char table, int times)
+{
+    struct cache_stats stats;
+    for (int i = 1; i <= 100 * times; i++) {
+        put_numbered(c, table, i, 5000);
+        cache_turn(c);
+        if (i % 100 == 0)
+            flush(c, kv);
+    }
+    cache_stats(c, &stats);
+    return stats.bytes;
+}
+
+static void rows_give_way_to_windows_while_those_are_reused(void **state)
+{
+    (void)state;
+    enum { SIZE = 2000000, ROWS = 8000, VALUE = 100 };
+    struct kv_mem_disk *disk = kv_mem_disk_new(1);
+    struct kv *kv = store_new(disk);
+    struct cache *c = cache_new(kv, SIZE);
+    struct cache_stats stats;
+    for (int i = 0; i < ROWS; i++)
+        put_numbered(c, 'A', i, VALUE);
+    crowd_with_rows(c, kv, 'B', 10);
+    walk_numbered(c, ROWS);
+    assert_in_range(window_bytes_after_turns(c), 1, SIZE / 16);
+    for (int i = 0; i < 100; i++) {
+        walk_numbered(c, ROWS);
+        cache_turn(c);
+    }
+    cache_stats(c, &stats);
+    assert_in_range(stats.window_bytes, SIZE / 5, SIZE / 3);
+    assert_true(stats.bytes + stats.window_bytes <= SIZE + SIZE / 32);
+    assert_true(crowd_with_rows(c, kv, 'C', 20) > SIZE - SIZE / 32);
     cache_free(c);
     kv_close(kv);
     kv_mem_disk_free(disk);
@@ -1092,6 +1137,7 @@ int main(void)
         cmocka_unit_test(a_store_that_fits_is_read_at_the_start_and_asked_no_more),
         cmocka_unit_test(room_for_changes_grows_as_the_cut_is_written),
         cmocka_unit_test(windows_take_the_memory_that_rows_leave),
+        cmocka_unit_test(rows_give_way_to_windows_while_those_are_reused),
         cmocka_unit_test(an_absent_row_is_kept_when_it_is_asked_for_again),
         cmocka_unit_test(glances_keep_a_bounded_part_of_what_they_see),
         cmocka_unit_test(a_small_walk_asks_the_store_once_after_each_flush),
