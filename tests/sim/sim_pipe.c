@@ -107,20 +107,30 @@ static void submit(struct sim_pipe *p, struct sim_pipe_call *c, const struct req
         p->in_flight--;
 }
 
-/* Once the first two have run, the third fills its entry, and stops its origin (node/resume.c). */
+/* Once the first two have run, the third fills its entry, and stops its origin (node/resume.c).
+ * It does so by its reply: the simulated rates of snapshots are for a small state. */
 static void send_filling(struct sim *s, struct sim_pipe *p, struct sim_pipe_call *c)
 {
     const struct bytes setting[] = {BYTES("apply-bytes-max"), BYTES("1048576")};
-    const struct bytes source[] = {BYTES("SETBIT"), BYTES("zeros"), BYTES("600000"), BYTES("0")};
-    const struct bytes copy[] = {BYTES("BITOP"), BYTES("NOT"), BYTES("ones"), BYTES("zeros")};
+    const struct bytes write[] = {BYTES("SETRANGE"), BYTES("f"), BYTES("1000"), BYTES("x")};
+    struct bytes read[40] = {BYTES("MGET")};
+    for (size_t i = 1; i < ARRAY_COUNT(read); i++)
+        read[i] = write[1];
+    struct buf watches = {0}, command = {0};
+    exec_encode_watches(&watches, NULL, 0);
+    exec_encode_command(&command, &(struct request){.kind = REQ_COMMAND, .args = read,
+                                                    .arg_count = ARRAY_COUNT(read)});
+    const struct bytes exec[] = {buf_bytes(&watches), buf_bytes(&command)};
     const struct request requests[] = {
         {.kind = REQ_SETTING, .args = setting, .arg_count = ARRAY_COUNT(setting)},
-        {.kind = REQ_COMMAND, .args = source, .arg_count = ARRAY_COUNT(source)},
-        {.kind = REQ_COMMAND, .args = copy, .arg_count = ARRAY_COUNT(copy)},
+        {.kind = REQ_COMMAND, .args = write, .arg_count = ARRAY_COUNT(write)},
+        {.kind = REQ_EXEC, .args = exec, .arg_count = ARRAY_COUNT(exec)},
     };
     const uint64_t drawn = sim_random(s, 6);
     c->increments = c->judged = false;
     submit(p, c, &requests[MIN(drawn, 2)]);
+    buf_clear(&watches);
+    buf_clear(&command);
 }
 
 static void send_one(struct sim *s, struct sim_pipe *p)
@@ -130,7 +140,7 @@ static void send_one(struct sim *s, struct sim_pipe *p)
         return;
     if (s->options.seed % FILLING_SEEDS == 0 &&
         machine_level(shard_machine(p->at->shard)) >= FEATURE_LEVEL_FULL_ENTRY &&
-        sim_random(s, 20) == 0) {
+        sim_random(s, 10) == 0) {
         send_filling(s, p, c);
         return;
     }

@@ -88,6 +88,15 @@ static void no_request_fails_for_those_before_it(void **state)
     assert_in_range(status_of(w).batched_requests, 2 * COUNT, 10 * COUNT);
 }
 
+static void what_came_before_the_stop_is_not_proposed_again(void **state)
+{
+    struct sw_world *w = *state;
+    for (int i = 0; i < 3; i++)
+        sw_write(w, NULL, "INCR n");
+    stop(w, NULL);
+    write_and_expect(w, "INCR n", ":5\r\n");
+}
+
 static void slow_scripts_fill_an_entry_unless_they_only_ride(void **state)
 {
     static const char slow[] = "EVAL for\ti=1,6e6\tdo\tend 0";
@@ -164,6 +173,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(no_request_fails_for_those_before_it, begin, end),
         cmocka_unit_test_setup_teardown(slow_scripts_fill_an_entry_unless_they_only_ride, begin,
+                                        end),
+        cmocka_unit_test_setup_teardown(what_came_before_the_stop_is_not_proposed_again, begin,
                                         end),
         cmocka_unit_test_setup_teardown(a_batch_in_flight_does_not_overtake, begin, end),
         cmocka_unit_test_setup_teardown(a_lost_resume_is_made_anew, begin, end),
