@@ -303,8 +303,8 @@ void apply_kind(struct run *run, struct exec *x)
         waiters_note(&m->waiters, *bytes_data(r->args[0]), bytes_from(r->args[0], 1), false);
         reply_ok(x);
         return;
-    case REQ_RESUME:
-    case REQ_CLOCK: /* the entry's header has done it */
+    case REQ_RESUME: /* apply_data() clears the mark */
+    case REQ_CLOCK:  /* the entry's header has done it */
         reply_ok(x);
         return;
     case REQ_SKIP:

@@ -145,7 +145,8 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
         waiters: collections.deque[Client] = collections.deque()
         for name in chance.sample(sorted(known) * ROUNDS, len(known) * ROUNDS):
             drawn = [drawer.command(name, known[name]) for _ in range(4)]
-            requests = [["EVAL", READS, "0", *drawn[0]], ["EVAL", WRITES, "0", *drawn[1]], ["MULTI"], drawn[2], ["EXEC"], drawn[3]]
+            requests = [["EVAL", READS, "0", *drawn[0]], ["EVAL", WRITES, "0", *drawn[1]], ["MULTI"], drawn[2], ["EXEC"],
+                        ["MULTI"], ["INCR", "written"], drawn[2], ["EXEC"], drawn[3]]
             before = filling(drawer.group, drawer.key(), chance.choice([3, 200])) if chance.random() < 0.3 else []
             try:
                 run_to_the_end(chance.choice(cluster.nodes), before + chance.choice(SESSIONS) + requests)
