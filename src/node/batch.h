@@ -73,6 +73,11 @@ struct batch {
     struct batch *next_cold;
 };
 
+static inline struct batch *batch_at(struct queue_node *node)
+{
+    return node == NULL ? NULL : container_of(node, struct batch, node);
+}
+
 /* Clients that were answered together are about to send their next requests: the next batch waits
  * for most of them. In two groups that take turns they would cost twice the batches. */
 struct linger {

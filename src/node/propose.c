@@ -74,26 +74,22 @@ static void note_pressure(struct shard *s)
 
 static struct batch *last_unsealed(const struct shard *s)
 {
-    struct queue_node *node = queue_last(&s->unsealed);
-    return node == NULL ? NULL : container_of(node, struct batch, node);
+    return batch_at(queue_last(&s->unsealed));
 }
 
 static struct batch *first_unsealed(const struct shard *s)
 {
-    struct queue_node *node = queue_first(&s->unsealed);
-    return node == NULL ? NULL : container_of(node, struct batch, node);
+    return batch_at(queue_first(&s->unsealed));
 }
 
 static struct batch *first_sealed(const struct shard *s)
 {
-    struct queue_node *node = queue_first(&s->sealed);
-    return node == NULL ? NULL : container_of(node, struct batch, node);
+    return batch_at(queue_first(&s->sealed));
 }
 
 static struct batch *next_sealed(const struct shard *s, const struct batch *b)
 {
-    struct queue_node *node = queue_next(&s->sealed, &b->node);
-    return node == NULL ? NULL : container_of(node, struct batch, node);
+    return batch_at(queue_next(&s->sealed, &b->node));
 }
 
 /* The open batch, with room for a request of size; if need be a new one behind it. */

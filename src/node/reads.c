@@ -31,8 +31,7 @@
 
 static struct batch *first_of(const struct queue *q)
 {
-    struct queue_node *node = queue_first(q);
-    return node == NULL ? NULL : container_of(node, struct batch, node);
+    return batch_at(queue_first(q));
 }
 
 /* --- in --------------------------------------------------------------------------------------- */

@@ -11,11 +11,6 @@
 
 #define GROWTH 4 /* of requests_max, with each batch that is executed whole */
 
-static struct batch *batch_at(struct queue_node *node)
-{
-    return node == NULL ? NULL : container_of(node, struct batch, node);
-}
-
 static void take_back(struct shard *s, uint32_t executed)
 {
     struct queue_node *node = queue_last(&s->sealed);
