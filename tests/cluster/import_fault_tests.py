@@ -68,7 +68,7 @@ def a_value_that_cannot_be_compared_is_not_called_absent() -> None:
 
 
 def a_command_that_fails_within_a_transaction_is_told(*options: str) -> None:
-    with Cluster(1, options=options) as cluster, Source(sources()[0], "--appendonly", "yes", "--appendfsync", "no") as source:
+    with Cluster(1, options=options) as cluster, Source(sources()[0], "--appendonly", "yes") as source:
         cluster.form()
         cluster.nodes[0].call("SET", "list", "a string")
         for words in (["MULTI"], ["INCR", "count"], ["RPUSH", "list", 1], ["EXEC"]):

@@ -25,7 +25,10 @@ LIBRARY = "#!lua name=lib\nredis.register_function('twice', function(k, a) retur
 
 
 class Source:
-    """A server of Redis or Valkey, in a directory of its own."""
+    """A server of Redis or Valkey, in a directory of its own.
+
+    Its AOF, if it has one, holds all that it has answered: with the default `appendfsync everysec` it would put
+    writes off for up to 2 s while a sync runs."""
 
     def __init__(self, program: str, *options: str) -> None:
         self.directory = tempfile.mkdtemp(prefix="avow-source-")
@@ -35,7 +38,7 @@ class Source:
         with open(os.path.join(self.directory, "output"), "wb") as output:
             self.process = subprocess.Popen(
                 [program, "--port", str(self.address[1]), "--bind", "127.0.0.1", "--dir", self.directory,
-                 "--save", "", *options], stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+                 "--save", "", "--appendfsync", "no", *options], stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         self.client = self._connect()
 
     def _connect(self) -> Client:

@@ -14,7 +14,7 @@ from follow_tests import BACKLOG, has_all, is_connected, wait_until
 from grammar_tests import EDGES, SEED, Drawer, commands, filling
 from import_tests import IMPORT, LIBRARY, READ, Source, check_same, run_import, sources, url_of
 
-LOGGED = ("--appendonly", "yes", "--appendfsync", "no")  # with everysec it may write late
+LOGGED = ("--appendonly", "yes")
 LIFE_MS = 1500
 DRAWS = 30  # of each command
 NOT_DRAWN = {b"server", b"connection", b"cluster", b"transactions", b"scripting"}  # groups
