@@ -2,6 +2,8 @@
 
 #include "kv/kv_rocks_options.h"
 
+#include "base/crc32c.h"
+
 /* Of the log. What was written is never read again from there, so it leaves memory soon; a file of
  * the log is as large. Behind a slow disk more of them wait, 128 MiB in all. */
 #define WRITE_BUFFER_BYTES ((size_t)4 << 20)
@@ -29,6 +31,21 @@
 #define INDEX_RESTART_KEYS 16
 #define LOG_FILE_BYTES ((uint64_t)4 << 20) /* behind a compaction: whole dead ones just go */
 #define RECOVER_POINT_IN_TIME 2   /* rocksdb WALRecoveryMode: up to the first torn record */
+
+/* Takes the place of rocksdb::crc32c::Extend(), which sums each byte of the WAL before its sync.
+ * Distributions build that for any x86-64, without the processor's instruction. The name holds the
+ * types of the arguments, and RocksDB's file formats fix the result. A RocksDB that is linked
+ * statically, binds its own symbols or has another name for it keeps its own. So does one under
+ * ThreadSanitizer, which cannot see how RocksDB hands its buffers from thread to thread. */
+#if defined(__x86_64__) && !defined(__SANITIZE_THREAD__)
+uint32_t rocks_crc32c(uint32_t crc, const char *data, size_t size)
+    __asm__("_ZN7rocksdb6crc32c6ExtendEjPKcm") __attribute__((weak));
+
+uint32_t rocks_crc32c(uint32_t crc, const char *data, size_t size)
+{
+    return crc32c(crc, bytes_of(data, size));
+}
+#endif
 
 static void set_common_options(rocksdb_options_t *o)
 {

@@ -407,13 +407,14 @@ static void lzf_gives_back_what_was_packed(void **state)
 static void crc32c_continues_over_pieces_and_both_ways_agree(void **state)
 {
     (void)state;
-    uint8_t data[300];
+    uint8_t data[10000];
     struct prng p;
     prng_seed(&p, 5);
     for (size_t i = 0; i < sizeof(data); i++)
         data[i] = (uint8_t)prng_next(&p);
     for (size_t size = 0; size < sizeof(data); size++) {
         const uint32_t whole = crc32c_table(0, bytes_of(data, size));
+        assert_int_equal(crc32c(0, bytes_of(data, size)), whole);
         const size_t cut = (size_t)prng_below(&p, size + 1);
         const uint32_t first = crc32c(0, bytes_of(data, cut));
         assert_int_equal(crc32c(first, bytes_of(data + cut, size - cut)), whole);

@@ -3,6 +3,7 @@
 
 #include "test.h"
 
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -48,6 +49,29 @@ static void append(struct log_store *store, uint64_t first, size_t count, size_t
     for (size_t i = 0; noise[ARRAY_COUNT(noise) - 1] == 0 && i < ARRAY_COUNT(noise); i++)
         noise[i] = prng_next(&p);
     append_copies(store, first, count, bytes_of(noise, size));
+}
+
+/* Else files would be readable by this program alone (kv_rocks_options.c). */
+static void the_checksum_that_rocksdb_is_given_equals_its_own(void **state)
+{
+    (void)state;
+    static const char name[] = "_ZN7rocksdb6crc32c6ExtendEjPKcm";
+    const union {
+        void *address;
+        uint32_t (*extend)(uint32_t crc, const char *data, size_t size);
+    } given = {dlsym(RTLD_DEFAULT, name)}, own = {dlsym(RTLD_NEXT, name)};
+    if (own.address == NULL || own.address == given.address)
+        skip();
+    static char data[40000];
+    struct prng p;
+    prng_seed(&p, 1);
+    for (size_t i = 0; i < sizeof(data); i++)
+        data[i] = (char)prng_next(&p);
+    for (size_t size = 0; size + 8 < sizeof(data); size += 1 + size / 100) {
+        const uint32_t crc = (uint32_t)prng_next(&p);
+        const char *from = data + prng_below(&p, 8);
+        assert_int_equal(given.extend(crc, from, size), own.extend(crc, from, size));
+    }
 }
 
 /* ---- kill -9 ---- */
@@ -853,6 +877,7 @@ int main(int argc, char **argv)
     if (argc == 4 && strcmp(argv[1], "--write") == 0)
         return write_until_killed(argv[2], atoi(argv[3]));
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_checksum_that_rocksdb_is_given_equals_its_own),
         cmocka_unit_test(what_was_acknowledged_outlives_kill_9),
         cmocka_unit_test(a_torn_record_at_the_end_is_dropped),
         cmocka_unit_test(zeros_are_laid_ahead_and_cut_off_by_closing),
