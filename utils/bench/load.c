@@ -2,11 +2,12 @@
  * cannot make. One thread, each connection sends its next commands when it has all replies.
  *
  *   make utils/bench/load
- *   utils/bench/load PORTS CLIENTS PIPELINE GETS REQUESTS KEYS BYTES [fill|zipf]
+ *   utils/bench/load PORTS CLIENTS PIPELINE GETS REQUESTS KEYS BYTES [fill|zipf|json]
  *
  * PORTS: of 127.0.0.1, with commas between them; connections go to them by turns. GETS: how many of
  * 100 commands are GET. fill: keys from the first on, one after the other, instead of random ones;
  * zipf: the i-th most frequent one i^0.99 times as rarely as the first, as YCSB does it.
+ * json: values are pieces of records that LZ4 makes about half as large, instead of noise.
  * Prints requests per second, and the latencies of 50, 99 and 99.9 of 100 requests in ms. */
 
 #include <arpa/inet.h>
@@ -68,6 +69,20 @@ static char *noise_new(struct prng *prng, size_t size)
     for (size_t i = 0; i < size; i++)
         noise[i] = (char)prng_next(prng);
     return noise;
+}
+
+static char *json_new(struct prng *prng, size_t size)
+{
+    struct buf text = {0};
+    while (text.size < size) {
+        const uint64_t drawn = prng_next(prng);
+        buf_printf(&text,
+                   "{\"id\":%" PRIu64 ",\"token\":\"%016" PRIx64 "\",\"created_at\":17%08" PRIu64
+                   ",\"status\":\"%s\",\"price\":%.2f},",
+                   drawn >> 40, prng_next(prng), drawn % 100000000, drawn % 3 ? "open" : "closed",
+                   (double)(drawn % 99991) / 100);
+    }
+    return (char *)text.memory;
 }
 
 static void give_up(const char *what, const char *why)
@@ -237,7 +252,7 @@ static void parse_ports(struct load *l, char *text)
 int main(int argc, char **argv)
 {
     if (argc < 8)
-        give_up("usage", "load PORTS CLIENTS PIPELINE GETS REQUESTS KEYS BYTES [fill|zipf]");
+        give_up("usage", "load PORTS CLIENTS PIPELINE GETS REQUESTS KEYS BYTES [fill|zipf|json]");
     struct load l = {
         .clients = (uint32_t)atoi(argv[2]),
         .pipeline = (uint32_t)atoi(argv[3]),
@@ -256,7 +271,8 @@ int main(int argc, char **argv)
     prng_seed(&l.prng, clock_boot_us());
     if (l.is_zipf)
         zipf_init(&l.zipf, l.keys);
-    l.noise = noise_new(&l.prng, NOISE_BYTES + l.bytes);
+    const bool is_json = argc > 8 && strcmp(argv[8], "json") == 0;
+    l.noise = (is_json ? json_new : noise_new)(&l.prng, NOISE_BYTES + l.bytes);
     l.times_us = xcalloc(l.requests, sizeof(*l.times_us));
     struct client *clients = xcalloc(l.clients, sizeof(*clients));
     connect_all(&l, clients);
