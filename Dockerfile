@@ -11,7 +11,7 @@ RUN utils/build.sh --dir /build --prefix=/usr && make -C /build install-strip DE
 FROM debian:12-slim
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends libevent-core-2.1-7 \
-        libevent-extra-2.1-7 libevent-openssl-2.1-7 libhiredis0.14 libjson-c5 libjemalloc2 libmpfr6 librocksdb7.8 libssl3 redis-tools \
+        libevent-extra-2.1-7 libevent-openssl-2.1-7 libhiredis0.14 libjson-c5 libjemalloc2 liblz4-1 libmpfr6 librocksdb7.8 libssl3 redis-tools \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --system --gid 650 avow \
     && useradd --system --uid 650 --gid avow --home-dir /data --shell /usr/sbin/nologin avow \

@@ -70,6 +70,8 @@ PKG_CHECK_MODULES([EVENT], [libevent_core >= 2.1 libevent_extra >= 2.1 libevent_
 PKG_CHECK_MODULES([HIREDIS], [hiredis >= 0.14], [], [AC_MSG_ERROR([hiredis $missing])])
 PKG_CHECK_MODULES([OPENSSL], [openssl >= 3.0], [], [AC_MSG_ERROR([OpenSSL 3 $missing])])
 PKG_CHECK_MODULES([ROCKSDB], [rocksdb >= 7.8], [], [AC_MSG_ERROR([RocksDB $missing])])
+PKG_CHECK_MODULES([LZ4], [liblz4 >= 1.9], [ROCKSDB_LIBS="$ROCKSDB_LIBS $LZ4_LIBS"], # both: src/kv
+  [AC_MSG_ERROR([LZ4 $missing])])
 PKG_CHECK_MODULES([JSON], [json-c >= 0.16], [], [AC_MSG_ERROR([json-c $missing])])
 PKG_CHECK_MODULES([MPFR], [mpfr >= 4.0], [LIBS="$MPFR_LIBS $LIBS"], # src/base/real.c, so in all
   [AC_MSG_ERROR([MPFR $missing])])

@@ -9,7 +9,9 @@
 #include "base/encode.h"
 #include "kv/log_store.h"
 
-#define LOG_FORMAT 2 /* in the number row; another one is refused */
+/* In the number row; another one is refused. */
+#define LOG_FORMAT 2
+#define LOG_FORMAT_COMPRESSED 3 /* from the first compressed entry on */
 
 #define LOG_GROUP_STORE 0u /* rows of the store as a whole */
 #define LOG_GROUP_RAFT  1u /* the one raft group there is; more will share the store */
@@ -31,6 +33,7 @@ enum log_table {
 #define LOG_KEY_SIZE 13     /* group:4 table:1 index:8; rows without index have 0 */
 #define LOG_CRC_SIZE 4
 #define LOG_ENTRY_HEADER 9  /* kind:1 term:8, then the payload */
+#define LOG_COMPRESSED 0x80 /* in kind: for the payload there are its size:4 and an LZ4 block */
 
 struct log_key {
     uint8_t bytes[LOG_KEY_SIZE];
@@ -50,7 +53,13 @@ void log_row_seal(struct bytes key, uint8_t *value, size_t size);
 /* The row's bytes without its CRC; false when they do not agree. */
 bool log_row_open(struct bytes key, struct bytes value, struct bytes *body);
 
-/* An opened LOG_ENTRY row; false when it is too short to be one. */
-bool log_entry_decode(struct bytes body, struct log_entry *entry);
+/* Both write the body of a LOG_ENTRY row and return its size. There must be room for
+ * LOG_ENTRY_HEADER and the payload. 0: compressing spares less than a quarter. */
+size_t log_entry_encode(const struct log_entry *entry, uint8_t *body);
+size_t log_entry_compress(const struct log_entry *entry, uint8_t *body);
+
+/* An opened LOG_ENTRY row; false when it is none. The payload lies in body, or replaces what
+ * memory had. */
+bool log_entry_decode(struct bytes body, struct buf *memory, struct log_entry *entry);
 
 #endif

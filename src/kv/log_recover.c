@@ -59,6 +59,7 @@ struct table {
     bool on_row;
     uint64_t index;
     struct bytes body;
+    struct buf payload; /* of an entry that was compressed */
 };
 
 /* Loads the row the iterator stands on; at the end on_row is false. */
@@ -86,7 +87,7 @@ static enum status table_open(struct table *t, struct log_store *store, enum log
 {
     const struct log_key from = log_key(LOG_GROUP_RAFT, table, 0);
     const struct log_key to = log_key(LOG_GROUP_RAFT, table + 1, 0);
-    t->store = store;
+    *t = (struct table){.store = store};
     t->rows = kv_iterate(store->kv, (struct kv_range){log_key_bytes(&from), log_key_bytes(&to)});
     return table_load(t, kv_iterator_first(t->rows), e);
 }
@@ -99,6 +100,7 @@ static enum status table_next(struct table *t, struct error *e)
 static void table_close(struct table *t)
 {
     kv_iterator_free(t->rows);
+    buf_clear(&t->payload);
 }
 
 /* Room for one more element behind the count there are; capacity is the next power of two. */
@@ -118,7 +120,7 @@ static enum status recover_entries(struct table *t, struct log_recovered *r, str
         if (t->index != r->last_index + 1)
             return log_damaged(t->store, e, "entry %" PRIu64 " is missing, %" PRIu64 " is there",
                                r->last_index + 1, t->index);
-        if (!log_entry_decode(t->body, &entry) || entry.term < term)
+        if (!log_entry_decode(t->body, &t->payload, &entry) || entry.term < term)
             return log_damaged(t->store, e, "entry %" PRIu64 " makes no sense", t->index);
         if (r->run_count == 0 || entry.term > term) {
             r->runs = grown(r->runs, r->run_count, sizeof(*r->runs));
@@ -207,9 +209,11 @@ static enum status recover_number(struct log_store *store, struct buf *value, st
     const uint64_t mark = disk_mark_get(store->mark);
     const enum status status = get_row(store, log_key(LOG_GROUP_STORE, LOG_NUMBER, 0), 9, value, e);
     if (status == STATUS_OK) {
-        if (buf_data(value)[0] != LOG_FORMAT)
-            return fail(e, STATUS_INVALID, "%s: has format %u, this program knows %u only",
-                        store->path, buf_data(value)[0], LOG_FORMAT);
+        const uint8_t format = buf_data(value)[0];
+        if (format != LOG_FORMAT && format != LOG_FORMAT_COMPRESSED)
+            return fail(e, STATUS_INVALID, "%s: has format %u, this program knows %u and %u only",
+                        store->path, format, LOG_FORMAT, LOG_FORMAT_COMPRESSED);
+        store->has_compressed = format == LOG_FORMAT_COMPRESSED;
         store->number = get_le64(buf_data(value) + 1);
     } else if (status != STATUS_NOT_FOUND) {
         return status;

@@ -11,6 +11,8 @@
 #include "base/panic.h"
 #include "kv/log_store_internal.h"
 
+#define COMPRESS_BYTES_MIN 2048 /* of a payload: a sync writes a page anyway */
+#define UNTRIED_ENTRIES 15      /* after one that did not compress */
 #define LOG_BLOCK_CACHE_BYTES (8u << 20)
 
 static struct kv_change *batch_add(struct log_store *store, enum kv_change_kind kind)
@@ -118,15 +120,33 @@ static void truncate_from(struct log_store *store, uint64_t from)
     lower_last(store, from - 1);
 }
 
-static void put_entry(struct log_store *store, uint64_t index, const struct log_entry *entry)
+/* The size of the body; 0: none was written. */
+static size_t try_to_compress(struct log_store *store, const struct log_entry *entry, uint8_t *body)
+{
+    if (entry->payload.size < COMPRESS_BYTES_MIN)
+        return 0;
+    if (store->untried > 0) {
+        store->untried--;
+        return 0;
+    }
+    const size_t size = log_entry_compress(entry, body);
+    if (size > 0)
+        store->has_compressed = true;
+    else
+        store->untried = UNTRIED_ENTRIES;
+    return size;
+}
+
+static void put_entry(struct log_store *store, uint64_t index, const struct log_entry *entry,
+                      bool may_compress)
 {
     CHECK(entry->payload.size <= LOG_PAYLOAD_MAX);
     uint8_t *value = batch_put(store, log_key(LOG_GROUP_RAFT, LOG_ENTRY, index),
                                LOG_ENTRY_HEADER + entry->payload.size);
-    value[0] = entry->kind;
-    put_le64(value + 1, entry->term);
-    if (entry->payload.size > 0)
-        memcpy(value + LOG_ENTRY_HEADER, entry->payload.data, entry->payload.size);
+    size_t size = may_compress ? try_to_compress(store, entry, value) : 0;
+    if (size == 0)
+        size = log_entry_encode(entry, value);
+    store->changes[store->change_count - 1].value.size = size + LOG_CRC_SIZE;
     batch_seal(store, value);
 }
 
@@ -134,7 +154,7 @@ static void append(struct log_store *store, const struct log_write *write)
 {
     CHECK(write->entry_count == 0 || write->first == store->last_index + 1);
     for (size_t i = 0; i < write->entry_count; i++)
-        put_entry(store, write->first + i, &write->entries[i]);
+        put_entry(store, write->first + i, &write->entries[i], write->may_compress);
     store->last_index += write->entry_count;
 }
 
@@ -206,7 +226,7 @@ static void add_write(struct log_store *store, const struct log_write *write)
 static enum status commit(struct log_store *store, struct error *e)
 {
     uint8_t *value = batch_put(store, log_key(LOG_GROUP_STORE, LOG_NUMBER, 0), 9);
-    value[0] = LOG_FORMAT;
+    value[0] = store->has_compressed ? LOG_FORMAT_COMPRESSED : LOG_FORMAT;
     put_le64(value + 1, store->number + 1);
     batch_seal(store, value);
 
@@ -239,7 +259,7 @@ enum status log_store_replace(struct log_store *store, uint64_t index,
 {
     CHECK(index > store->base_index);
     CHECK(index <= store->last_index);
-    put_entry(store, index, entry);
+    put_entry(store, index, entry, false);
     return commit(store, e);
 }
 
@@ -329,7 +349,8 @@ static enum status read_rows(struct log_store *store, struct kv_iterator *rows,
             return log_damaged(store, e, "entry %" PRIu64 " is missing", index);
         if (log_key_index(key) != index)
             return STATUS_OK; /* the caller looks whether it was cut off meanwhile */
-        if (!log_row_open(key, kv_iterator_value(rows), &body) || !log_entry_decode(body, &entry))
+        if (!log_row_open(key, kv_iterator_value(rows), &body) ||
+            !log_entry_decode(body, &block->scratch, &entry))
             return log_damaged(store, e, "entry %" PRIu64 " is damaged", index);
         if (block->count > 0 && block->memory.size + entry.payload.size > range->bytes_max)
             return STATUS_OK;
@@ -356,6 +377,7 @@ enum status log_store_read(struct log_store *store, const struct log_range *rang
     struct kv_iterator *rows =
         kv_iterate(store->kv, (struct kv_range){log_key_bytes(&from), log_key_bytes(&to)});
     const enum status status = read_rows(store, rows, range, block, e);
+    buf_clear(&block->scratch);
     kv_iterator_free(rows);
     if (status != STATUS_OK)
         return status;

@@ -53,7 +53,7 @@ struct log_hard_state {
 
 struct log_entry {
     uint64_t term;
-    uint8_t kind;
+    uint8_t kind; /* below 128 */
     struct bytes payload;
 };
 
@@ -101,6 +101,7 @@ struct log_write {
     uint64_t first;                          /* index of entries[0], last_index + 1 by then */
     const struct log_entry *entries;
     size_t entry_count;
+    bool may_compress; /* the entries: builds that know only log format 2 refuse the log then */
     const struct log_config *configs;
     size_t config_count;
     struct bytes lives; /* size > 0: replaces what is known of starts of nodes; opaque */
@@ -153,6 +154,7 @@ struct log_block {
     struct log_entry *entries; /* payloads lie in memory */
     size_t count, capacity;
     struct buf memory;
+    struct buf scratch; /* empty between reads */
 };
 enum status log_store_read(struct log_store *store, const struct log_range *range,
                            struct log_block *block, struct error *e) MUST_CHECK;

@@ -17,6 +17,8 @@ struct log_store {
     char path[DISK_PATH_MAX]; /* of the database */
     bool failed;              /* a write failed: nothing more is written */
     uint64_t number;          /* of the last write */
+    bool has_compressed;      /* any entry, ever */
+    uint32_t untried;         /* so many of the next large entries are written as they are */
     uint64_t node_id;
     uint64_t (*boot_of)(uint64_t node, const struct log_entry *entry); /* see log_store_options */
 

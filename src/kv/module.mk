@@ -1,6 +1,6 @@
 EXTRA_DIST += %D%/README.md
 noinst_LIBRARIES += libkv.a
-libkv_a_CFLAGS = $(AM_CFLAGS) $(ROCKSDB_CFLAGS)
+libkv_a_CFLAGS = $(AM_CFLAGS) $(ROCKSDB_CFLAGS) $(LZ4_CFLAGS)
 libkv_a_SOURCES = \
 	%D%/disk.h %D%/disk.c %D%/kv.h %D%/kv.c %D%/kv_backend.h \
 	%D%/disk_real.c %D%/kv_rocks_options.h %D%/kv_rocks_options.c \
@@ -16,13 +16,17 @@ libkv_a_SOURCES = \
 
 KV_TESTS = tests/unit/test_kv tests/unit/test_kv_rocks tests/unit/test_log_store \
 	tests/unit/test_state_store tests/unit/test_backup tests/unit/test_kv_damage \
-	tests/unit/test_trash tests/unit/test_kv_windows
+	tests/unit/test_trash tests/unit/test_kv_windows tests/unit/test_log_compress
 KV_TEST_LIBS = libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
 check_PROGRAMS += $(KV_TESTS)
 
 tests_unit_test_log_store_SOURCES = tests/unit/test_log_store.c tests/unit/kv_place.h
 tests_unit_test_log_store_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_log_store_LDADD = $(KV_TEST_LIBS)
+
+tests_unit_test_log_compress_SOURCES = tests/unit/test_log_compress.c tests/unit/kv_place.h
+tests_unit_test_log_compress_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_log_compress_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_SOURCES = tests/unit/test_kv.c tests/unit/kv_place.h
 tests_unit_test_kv_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)

@@ -164,6 +164,7 @@ static void write_entries(struct consensus *c, struct pending_write *w,
     w->write.first = out->append_first;
     w->write.entries = w->entries;
     w->write.entry_count = w->count;
+    w->write.may_compress = consensus_level(c) >= FEATURE_LEVEL_LOG_COMPRESSED;
     w->write.configs = w->configs;
 }
 

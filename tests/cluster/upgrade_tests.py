@@ -7,6 +7,7 @@ feature level that it knows; 1 also stands for builds of before there were level
 import os
 import subprocess
 import time
+from pathlib import Path
 
 from avow import SERVER, Cluster, ReplyError
 from workload import Load
@@ -15,7 +16,7 @@ OLD_SERVER = os.environ.get("AVOW_OLD_SERVER")
 OLD_LEVEL = int(os.environ.get("AVOW_OLD_LEVEL", "1"))
 OLD_HANDSHAKE = OLD_SERVER and OLD_LEVEL == 1
 CHECK = os.environ.get("AVOW_CHECK", "./avow-check")
-NEWEST = 13  # FEATURE_LEVEL_MAX
+NEWEST = 14  # FEATURE_LEVEL_MAX
 
 
 def make_old(node):
@@ -110,6 +111,33 @@ def a_cluster_is_upgraded_node_by_node_while_clients_write():
         print("   ", load.judge(), load.counts)
 
 
+def the_log_is_compressed_once_no_member_can_go_back():
+    def nodes_that_log_plainly(word):
+        cluster.nodes[0].call("SET", word, word * 5000)
+        return sum(any(word * 1000 in wal.read_bytes() for wal in Path(node.home, "log").glob("*.log")) for node in cluster.nodes)
+
+    with Cluster() as cluster:
+        cluster.nodes[0].options = ["--feature-level", "13"]
+        cluster.form()
+        assert nodes_that_log_plainly(b"before") >= 2  # a majority has it, so one of the newer ones
+        change_build(cluster, cluster.nodes[0], make_new)
+        wait_level(cluster.nodes, NEWEST)
+        cluster.wait_writable()  # the level is committed
+        assert nodes_that_log_plainly(b"after") == 0
+
+        # All read them from a disk: two after a kill, the third from the leader's.
+        cluster.nodes[2].kill()
+        cluster.wait_writable(nodes=cluster.nodes[:2])
+        for i in range(50):
+            cluster.nodes[0].call("SET", i, b"%d," % i * 5000)
+        for node in cluster.nodes[:2]:
+            node.kill()
+        cluster.restart_dead()
+        cluster.wait_writable()
+        assert cluster.nodes[2].call("MGET", *range(50)) == [b"%d," % i * 5000 for i in range(50)]
+        cluster.check_equal()
+
+
 def start_and_end(node):
     """What it says, when it refuses to start."""
     node.start(wait=False)
@@ -176,6 +204,7 @@ def the_directory_of_a_newer_version_is_not_recovered_by_an_older_one():
 
 TESTS = [
     a_cluster_is_upgraded_node_by_node_while_clients_write,
+    the_log_is_compressed_once_no_member_can_go_back,
     who_knows_less_than_the_level_in_force_has_no_part,
     the_directory_of_a_newer_version_is_not_recovered_by_an_older_one,
 ]
