@@ -217,7 +217,8 @@ def a_snapshot_that_cannot_keep_up_with_the_writes_is_sent_faster():
             assert time.monotonic() < end, "no snapshot was ever in before the log pinned too much"
             write_much(leader, 6, random.Random(4)) # 6 MB while one would need six seconds
             time.sleep(0.5)
-        assert log_says(leader, "a snapshot was not taken"), "it was not too slow at first"
+        senders = [node for node in cluster.nodes if node is not laggard]  # after a slow sync the other one leads
+        assert any(log_says(node, "a snapshot was not taken") for node in senders), "it was not too slow at first"
         cluster.check_equal(60)
         cluster.check_logs()
 
