@@ -37,13 +37,20 @@ static void timeout_now_send(struct raft *r, raft_node to)
     r->timeout_now_sent = true;
 }
 
+/* What the target must hold. Entries that wait for our disk's queue cannot be sent, and it may hang
+ * for ever. Once the others have committed all before them, they can elect without our vote. */
+static raft_index index_to_reach(const struct raft *r)
+{
+    return r->commit_index + 1 == r->unwritten_from ? r->commit_index : r->trail.last_index;
+}
+
 void transfer_flush(struct raft *r)
 {
     if (r->transfer_to == 0 || r->transfer_sent)
         return;
     const struct progress *p = raft_peer(r, r->transfer_to);
     CHECK(p != NULL);
-    if (p->match_index < r->trail.last_index)
+    if (p->match_index < index_to_reach(r))
         return;
     timeout_now_send(r, p->node);
     r->transfer_sent = true;

@@ -178,6 +178,24 @@ static void a_transfer_waits_for_the_target_and_stops_proposals(void **state)
     story_close(&t);
 }
 
+static void a_transfer_does_not_wait_for_what_a_stuck_disk_holds_back(void **state)
+{
+    (void)state;
+    struct story t;
+    lead_and_commit(&t, (struct story_setup){0});
+    raft_index written = 0;
+    for (int i = 0; i < RAFT_WRITES_MAX + 3; i++) {
+        story_propose(&t, 1);
+        written = MAX(written, t.out.write.append_last);
+        story_ack(&t, 2, written);
+    }
+    story_input(&t, &(struct raft_input){.type = RAFT_TRANSFER, .node = 2});
+    assert_int_equal(story_count(&t, RAFT_MSG_TIMEOUT_NOW), 0); /* it might need our vote */
+    story_ack(&t, 3, written);
+    assert_non_null(story_sent(&t, RAFT_MSG_TIMEOUT_NOW, 2));
+    story_close(&t);
+}
+
 static void timeout_now_skips_the_pre_vote(void **state)
 {
     (void)state;
@@ -544,6 +562,7 @@ int main(void)
         cmocka_unit_test(reads_are_bounded),
         cmocka_unit_test(a_lease_is_a_quorum_of_promises_in_the_own_term),
         cmocka_unit_test(a_transfer_waits_for_the_target_and_stops_proposals),
+        cmocka_unit_test(a_transfer_does_not_wait_for_what_a_stuck_disk_holds_back),
         cmocka_unit_test(timeout_now_skips_the_pre_vote),
         cmocka_unit_test(leadership_moves_within_a_moment),
         cmocka_unit_test(voters_change_by_way_of_a_joint_configuration),
