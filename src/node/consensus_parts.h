@@ -114,6 +114,7 @@ struct space {
     uint64_t found_bytes;
     bool is_looking, is_blind;
     uint64_t free_bytes, looked_us, hand_over_us, flush_us, warn_us;
+    uint64_t hand_over_term; /* in which it tried last */
     uint64_t unflushed_bytes; /* of the state: a flush will take them from those that are free */
     enum space_level own, leader; /* of our disk; as the leader says */
     enum space_level level;       /* the worse of the two: what is refused here */

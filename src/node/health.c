@@ -9,7 +9,9 @@
  *           term
  *   peers   those it does not hear are told to the shard: what is pushed is not for their clients
  *   clock   its wall is more than WALL_OFF_MS off the median of the voters': to the voter whose
- *           wall is nearest to it */
+ *           wall is nearest to it
+ *
+ * Never to a voter with less room than a majority has: it would hand back (space.c). */
 
 #include "node/consensus_internal.h"
 
@@ -57,7 +59,7 @@ static bool disk_is_slow(const struct consensus *c)
 }
 
 /* The voter whose disk is furthest ahead of ours; 0 = none is. */
-static raft_node better_disk(const struct consensus *c)
+static raft_node better_disk(struct consensus *c)
 {
     struct raft_status status;
     raft_status(c->raft, &status);
@@ -65,7 +67,8 @@ static raft_node better_disk(const struct consensus *c)
     raft_node best = 0;
     for (size_t i = 0; i < status.peer_count; i++) {
         const struct raft_peer_status *p = &status.peers[i];
-        if (!node_set_has(&c->config.incoming, p->node) || p->match_index <= best_index)
+        if (!node_set_has(&c->config.incoming, p->node) || p->match_index <= best_index ||
+            !space_suits_leader(c, p->node))
             continue;
         best_index = p->match_index;
         best = p->node;
@@ -132,7 +135,8 @@ static raft_node without_backlog(struct consensus *c)
     raft_node best = 0;
     for (uint32_t i = 0; i < voters->count; i++) {
         const raft_index index = pace_told_by(c, peer_find(c, voters->node[i]));
-        if (index > best_index && is_of_our_term(c, index)) {
+        if (index > best_index && is_of_our_term(c, index) &&
+            space_suits_leader(c, voters->node[i])) {
             best = voters->node[i];
             best_index = index;
         }
@@ -165,13 +169,13 @@ static void look_at_backlog(struct consensus *c)
 
 /* The voter whose clock is nearest to the median; 0 = none is known. With three clocks that all
  * differ the one with the longest log may be further off than we are, and would hand over again. */
-static raft_node best_clock(const struct consensus *c, int64_t median_ms)
+static raft_node best_clock(struct consensus *c, int64_t median_ms)
 {
     raft_node best = 0;
     int64_t best_off_ms = INT64_MAX;
     for (size_t i = 0; i < PEERS_MAX; i++) {
         const struct peer *p = &c->peers[i];
-        if (!clock_is_known(c, p))
+        if (!clock_is_known(c, p) || !space_suits_leader(c, p->node))
             continue;
         const int64_t off_ms = llabs(p->wall_from_boot_ms - median_ms);
         if (off_ms < best_off_ms) {

@@ -79,6 +79,12 @@ static enum space_level majority_level(struct consensus *c)
     return c->config.incoming.count == 0 ? SPACE_PLENTY : SPACE_NONE;
 }
 
+bool space_suits_leader(struct consensus *c, raft_node node)
+{
+    const struct peer *p = peer_find(c, node);
+    return p != NULL && p->space <= majority_level(c);
+}
+
 static enum space_level level_to_tell(struct consensus *c)
 {
     if (!is_leader(c) || c->space.own == SPACE_NONE)
@@ -192,12 +198,21 @@ static raft_node roomier(struct consensus *c)
     return best;
 }
 
+/* Who leads again after a hand-over waits only until the peers have told their levels anew: at
+ * NONE it stops the writes of all. */
+static bool may_hand_over(const struct consensus *c)
+{
+    return c->now_us >= c->space.hand_over_us ||
+           (c->space.hand_over_term != c->term && c->now_us - c->leader_since_us >= election_us(c));
+}
+
 static void hand_over(struct consensus *c)
 {
     const raft_node to = roomier(c);
     if (to == 0)
         return;
     c->space.hand_over_us = c->now_us + HAND_OVER_US;
+    c->space.hand_over_term = c->term;
     log_warn("disk", "nearly full: handing over", "to=%" PRIu64, to);
     step_quietly(c, &(struct raft_input){.type = RAFT_TRANSFER, .node = to});
 }
@@ -240,6 +255,6 @@ void space_tick(struct consensus *c)
         space->level = level;
         c->status_due = true;
     }
-    if (is_leader(c) && space->own != SPACE_PLENTY && c->now_us >= space->hand_over_us)
+    if (is_leader(c) && space->own != SPACE_PLENTY && may_hand_over(c))
         hand_over(c);
 }

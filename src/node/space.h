@@ -10,6 +10,8 @@ struct wire_raft;
 
 void space_open(struct consensus *c);
 void space_tick(struct consensus *c);
+/* At the leader: the peer has as much room as a majority has. Each quorum holds such a voter. */
+bool space_suits_leader(struct consensus *c, raft_node node);
 void space_heard(struct consensus *c, raft_node from, const struct wire_raft *raft);
 /* Whether m is dropped, as if it were lost: the log has no room for it. */
 bool space_refuses(const struct consensus *c, const struct raft_message *m);

@@ -573,6 +573,63 @@ static void a_full_disk_takes_nothing_while_the_others_go_on(void **state)
     net_free(n);
 }
 
+enum why_it_goes { IS_ASKED, DISK_HANGS, FALLS_BEHIND, CLOCK_IS_WRONG, REASONS };
+
+static void let_leader_go(struct net *n, enum why_it_goes why)
+{
+    char text[ADMIN_TEXT_MAX];
+    net_set_load(n, why == DISK_HANGS || why == FALLS_BEHIND, false);
+    if (why == IS_ASKED)
+        assert_true(net_admin(n, 0, &(struct admin){.op = ADMIN_TRANSFER}, text));
+    net_stall(n, 0, why == DISK_HANGS);
+    net_lag(n, 0, why == FALLS_BEHIND);
+    net_skew(n, 0, why == CLOCK_IS_WRONG ? -20000 : 0);
+    net_run(n, SECOND / 2);
+    if (why == FALLS_BEHIND)
+        net_behind(n, 0);
+    net_run(n, why == CLOCK_IS_WRONG ? 12 * SECOND : SECOND / 4);
+}
+
+static void the_lead_goes_to_a_node_with_room(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2 * REASONS; i++) {
+        const int short_of_room = 1 + i % 2, roomy = 2 - i % 2;
+        struct net *n = net_new(15);
+        net_form(n, 3);
+        kv_mem_disk_set_space(net_disk(n, short_of_room), NET_DISK_RESERVE - 1);
+        net_run(n, 10 * SECOND);
+        const uint64_t term = net_view(n, 0).term;
+        let_leader_go(n, (enum why_it_goes)(i / 2));
+        assert_int_equal(net_leader(n), roomy);
+        assert_int_equal(net_view(n, roomy).term, term + 1);
+        net_free(n);
+    }
+}
+
+static void a_nearly_full_node_that_leads_again_hands_over_again(void **state)
+{
+    (void)state;
+    char text[ADMIN_TEXT_MAX];
+    struct net *n = net_new(15);
+    net_form(n, 3);
+    kv_mem_disk_set_space(net_disk(n, 0), NET_DISK_RESERVE - 1);
+    net_run(n, SECOND);
+    assert_true(net_leader(n) > 0);
+    const struct admin back = {.op = ADMIN_TRANSFER, .node = net_view(n, 0).node};
+    assert_true(net_admin(n, net_leader(n), &back, text));
+    net_run(n, SECOND);
+    assert_true(net_leader(n) > 0);
+
+    for (int slot = 1; slot < 3; slot++) /* among equals the lead does not go round */
+        kv_mem_disk_set_space(net_disk(n, slot), NET_DISK_RESERVE - 1);
+    net_run(n, 2 * SECOND);
+    const uint64_t term = net_view(n, 0).term;
+    net_run(n, 12 * SECOND);
+    assert_int_equal(net_view(n, 0).term, term);
+    net_free(n);
+}
+
 static void when_no_disk_has_room_leaders_and_reads_remain(void **state)
 {
     (void)state;
@@ -691,6 +748,8 @@ int main(void)
         cmocka_unit_test(a_leader_whose_clock_is_wrong_hands_over),
         cmocka_unit_test(of_three_wrong_clocks_the_middle_one_leads),
         cmocka_unit_test(a_full_disk_takes_nothing_while_the_others_go_on),
+        cmocka_unit_test(the_lead_goes_to_a_node_with_room),
+        cmocka_unit_test(a_nearly_full_node_that_leads_again_hands_over_again),
         cmocka_unit_test(when_no_disk_has_room_leaders_and_reads_remain),
         cmocka_unit_test(whatever_crashes_batches_are_applied_exactly_once),
     };
