@@ -249,13 +249,6 @@ void admin_close(struct consensus *c)
 
 /* --- leadership ------------------------------------------------------------------------------- */
 
-static bool is_better_successor(struct consensus *c, const struct raft_peer_status *a,
-                                const struct raft_peer_status *b)
-{
-    const bool suits = space_suits_leader(c, a->node);
-    return suits == space_suits_leader(c, b->node) ? a->match_index > b->match_index : suits;
-}
-
 raft_node best_successor(struct consensus *c)
 {
     struct raft_status status;
@@ -265,7 +258,8 @@ raft_node best_successor(struct consensus *c)
         const struct raft_peer_status *p = &status.peers[i];
         if (!node_set_has(&c->config.incoming, p->node) || p->silent_ticks >= c->o.election_ticks)
             continue;
-        if (best == NULL || is_better_successor(c, p, best))
+        if (best == NULL || p->match_index > best->match_index ||
+            (p->match_index == best->match_index && !space_suits_leader(c, best->node)))
             best = p;
     }
     return best == NULL ? 0 : best->node;

@@ -78,7 +78,7 @@ void admin_close(struct consensus *c);
 void admin_answer(struct consensus *c, struct admin *admin, bool ok, const char *text);
 void admin_stop(struct consensus *c);
 void admin_leader_up(struct consensus *c); /* what was forwarded may have been lost: again */
-/* The voter with the longest log, of those with room if there are any; 0 = none. */
+/* The voter with the longest log, of several one with room; 0 = none. */
 raft_node best_successor(struct consensus *c);
 struct change *change_new(struct consensus *c, enum admin_op op, raft_node node); /* NULL: full */
 /* Answers whoever asked, and frees the place. */
