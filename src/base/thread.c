@@ -10,7 +10,7 @@
 /* As the main thread has it: scripts run in others, too. Without a limit glibc would give 2 MiB. */
 #define STACK_BYTES_MIN ((size_t)8 << 20)
 
-void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context)
+static int try_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context)
 {
     pthread_attr_t attributes;
     size_t stack_bytes = 0;
@@ -24,9 +24,25 @@ void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), voi
     const int outcome = pthread_create(thread, &attributes, run, context);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     pthread_attr_destroy(&attributes);
+    if (outcome == 0)
+        pthread_setname_np(*thread, name);
+    return outcome;
+}
+
+void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context)
+{
+    const int outcome = try_start(thread, name, run, context);
     if (outcome != 0)
         panic("cannot start the thread %s: %s", name, strerror(outcome));
-    pthread_setname_np(*thread, name);
+}
+
+int thread_start_detached(const char *name, void *(*run)(void *), void *context)
+{
+    pthread_t thread;
+    const int outcome = try_start(&thread, name, run, context);
+    if (outcome == 0)
+        pthread_detach(thread);
+    return outcome;
 }
 
 uint64_t thread_cpu_us(pthread_t thread)

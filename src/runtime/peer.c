@@ -13,7 +13,6 @@
 #include "runtime/peer_internal.h"
 
 #include <errno.h>
-#include <event2/dns.h>
 #include <inttypes.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
@@ -86,10 +85,12 @@ void peer_conn_free(struct peer_conn *c)
 void peer_conn_end(struct peer_conn *c, bool refused, const char *why)
 {
     struct link *l = c->link;
-    const bool was_up = c->state == CONN_UP;
+    const bool was_up = c->state == CONN_UP, was_made = c->state != CONN_CONNECTING;
     struct peers *p = c->peers;
     peer_conn_free(c);
-    if (l != NULL)
+    if (!was_made)
+        link_missed(l, refused, why);
+    else if (l != NULL)
         link_lost(l, was_up, refused, why);
     else if (!was_up)
         complain(p, why);
@@ -716,8 +717,6 @@ void peers_close(struct peers *p)
     struct queue_node *first;
     while ((first = queue_first(&p->incoming)) != NULL)
         peer_conn_free(container_of(first, struct peer_conn, node));
-    if (p->dns != NULL)
-        evdns_base_free(p->dns, 1);
     event_free(p->acceptable);
     event_free(p->again);
     close(p->listener);

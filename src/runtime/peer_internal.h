@@ -10,6 +10,7 @@
 #include "base/prng.h"
 #include "base/queue.h"
 #include "runtime/listen_rest.h"
+#include "runtime/lookup.h"
 #include "runtime/peer.h"
 #include "runtime/peer_hello.h"
 #include "runtime/stream.h"
@@ -19,8 +20,6 @@
 #define PEER_TLS_PER_SECOND 64     /* handshakes that are accepted */
 #define INCARNATIONS_MAX 64        /* nodes whose newest life is remembered */
 
-struct evdns_base;
-struct evdns_getaddrinfo_request;
 struct redisReader;
 
 enum conn_state {
@@ -61,7 +60,11 @@ struct link {
     uint32_t attempts;          /* that failed, since it was up */
     struct peer_conn *conn; /* NULL: waits for retry, or for a name */
     struct event *retry;
-    struct evdns_getaddrinfo_request *resolving;
+    struct event *resolving;       /* of the look-up under way; NULL: none */
+    struct lookup_result found;    /* for dialed */
+    uint32_t tried;                /* of those addresses, that of conn included */
+    struct socket_address last_up; /* where address led when it was up last */
+    bool has_just_broken;
     bool dials_plain;  /* who is there answered TLS with none, a moment ago */
     bool meets_older;  /* who is there knows the first version of the handshake only */
     uint32_t backoff_ms;
@@ -75,7 +78,6 @@ struct incarnation {
 struct peers {
     struct event_base *base;
     int bell;
-    struct evdns_base *dns; /* made when the first name comes */
     struct log_identity identity;
     char secret[PEER_SECRET_MAX];
     struct peer_address announce;
@@ -119,6 +121,8 @@ struct timeval peer_milliseconds(uint32_t ms);
 
 /* peer_link.c */
 enum status peer_hints_parse(struct peers *p, const char *hints, struct error *e) MUST_CHECK;
+/* Its connection has ended before it was made: the next address is tried, if there is one. */
+void link_missed(struct link *l, bool refused, const char *why);
 void link_lost(struct link *l, bool was_up, bool refused, const char *why);
 /* Ends c, and dials again at once, to speak as builds do that know no feature levels. */
 void link_meets_older(struct peer_conn *c);

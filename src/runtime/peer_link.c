@@ -3,18 +3,19 @@
  *   (resolve ->) dial -> [connection, peer.c] -> up -> broken -> dial at once -> refused -> after a
  *   while -> ...
  *
- * Names are resolved by libevent's own resolver, since getaddrinfo() would stop the loop. */
+ * A name is looked up for each attempt, except for the one right after a break: failover does not
+ * wait for a name server. While none answers, the address that worked last is dialed. */
 
 #define _GNU_SOURCE /* memrchr */
 #include "runtime/chaos.h"
 #include "runtime/peer_internal.h"
 
 #include <errno.h>
-#include <event2/dns.h>
-#include <event2/util.h>
 #include <inttypes.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "base/panic.h"
@@ -63,58 +64,74 @@ enum status peer_hints_parse(struct peers *p, const char *hints, struct error *e
 
 /* --- links ------------------------------------------------------------------------------------ */
 
-static void link_dial_at(struct link *l, const struct sockaddr *address, socklen_t size)
+/* To the next address that was found; false and errno: all the rest fail at once. */
+static bool connect_next(struct link *l)
 {
-    const int fd = peer_socket_connect(address, size);
-    if (fd < 0) /* a lack of descriptors here says nothing of the node there */
-        link_lost(l, false, errno != EMFILE && errno != ENFILE, strerror(errno));
-    else
-        l->conn = peer_conn_new(l->peers, l, fd);
-}
-
-static void on_resolved(int outcome, struct evutil_addrinfo *found, void *context)
-{
-    if (outcome == EVUTIL_EAI_CANCEL)
-        return; /* the link is gone */
-    struct link *l = context;
-    l->resolving = NULL;
-    if (outcome != 0 || found == NULL) {
-        link_lost(l, false, false, evutil_gai_strerror(outcome));
-        return;
+    while (l->tried < l->found.count) {
+        const struct socket_address *at = &l->found.addresses[l->tried++];
+        const int fd = peer_socket_connect((const struct sockaddr *)&at->storage, at->size);
+        if (fd >= 0) {
+            l->conn = peer_conn_new(l->peers, l, fd);
+            return true;
+        }
     }
-    link_dial_at(l, found->ai_addr, (socklen_t)found->ai_addrlen);
-    evutil_freeaddrinfo(found);
+    return false;
 }
 
-/* Names are asked for as they are written, not in a random mixture of large and small letters: that
- * makes answers harder to forge, but some name servers (podman's) know them in small ones only. A
- * peer proves who it is by the secret. */
-static struct evdns_base *resolver_new(struct event_base *base)
+void link_missed(struct link *l, bool refused, const char *why)
 {
-    struct evdns_base *dns = evdns_base_new(base, EVDNS_BASE_INITIALIZE_NAMESERVERS |
-                                                  EVDNS_BASE_DISABLE_WHEN_INACTIVE);
-    if (dns != NULL && evdns_base_set_option(dns, "randomize-case:", "0") != 0)
-        log_warn("peer", "the resolver does not take an option", "option=randomize-case");
-    return dns;
+    if (!connect_next(l))
+        link_lost(l, false, refused, why);
+}
+
+static void dial_found(struct link *l)
+{
+    l->tried = 0;
+    if (!connect_next(l)) /* a lack of descriptors here says nothing of the node there */
+        link_lost(l, false, errno != EMFILE && errno != ENFILE, strerror(errno));
+}
+
+/* false: no such address is known for what is dialed. */
+static bool dial_last_up(struct link *l)
+{
+    if (l->last_up.size == 0 || !address_equal(&l->dialed, &l->address))
+        return false;
+    l->found = (struct lookup_result){.addresses = {l->last_up}, .count = 1};
+    dial_found(l);
+    return true;
+}
+
+static void end_lookup(struct link *l)
+{
+    const int fd = event_get_fd(l->resolving);
+    event_free(l->resolving);
+    l->resolving = NULL;
+    close(fd);
+}
+
+static void on_resolved(evutil_socket_t fd, short what, void *context)
+{
+    (void)what;
+    struct link *l = context;
+    lookup_read(fd, &l->found);
+    end_lookup(l);
+    if (l->found.count > 0)
+        dial_found(l);
+    else if (!lookup_is_undecided(&l->found) || !dial_last_up(l))
+        link_lost(l, false, false, gai_strerror(l->found.outcome));
 }
 
 static void link_resolve(struct link *l)
 {
-    struct peers *p = l->peers;
-    if (p->dns == NULL)
-        p->dns = resolver_new(p->base);
-    if (p->dns == NULL) {
-        link_lost(l, false, false, "names cannot be resolved here");
+    const int fd = lookup_begin(l->dialed.host, l->dialed.port);
+    if (fd < 0) {
+        if (!dial_last_up(l))
+            link_lost(l, false, false, strerror(errno));
         return;
     }
-    char service[8];
-    snprintf(service, sizeof(service), "%u", (unsigned)l->dialed.port);
-    const struct evutil_addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM,
-                                          .ai_flags = EVUTIL_AI_ADDRCONFIG};
-    /* It may call back at once, with l->resolving to be NULL then. */
-    struct evdns_getaddrinfo_request *request =
-        evdns_getaddrinfo(p->dns, l->dialed.host, service, &hints, on_resolved, l);
-    l->resolving = request;
+    l->resolving = peer_event_make(l->peers, fd, EV_READ, on_resolved, l);
+    event_add(l->resolving, NULL);
+    peer_socket_ring(fd, l->peers->bell);
 }
 
 /* Where a node may be: at its address, at a hint, or where this node was before it moved. */
@@ -132,14 +149,14 @@ static const struct peer_address *place_at(const struct link *l, uint32_t turn)
 static void link_dial(struct link *l)
 {
     CHECK(l->conn == NULL);
-    struct sockaddr_storage address;
-    socklen_t size;
     if (l->resolving != NULL)
         return;
     l->dialed = *place_at(l, l->attempts % place_count(l->peers));
-    if (peer_socket_numeric(l->dialed.host, l->dialed.port, &address, &size))
-        link_dial_at(l, (const struct sockaddr *)&address, size);
-    else
+    const bool has_just_broken = l->has_just_broken;
+    l->has_just_broken = false;
+    if (lookup_now(l->dialed.host, l->dialed.port, AI_NUMERICHOST, &l->found))
+        dial_found(l);
+    else if (!has_just_broken || !dial_last_up(l))
         link_resolve(l);
 }
 
@@ -163,6 +180,9 @@ void link_lost(struct link *l, bool was_up, bool refused, const char *why)
                  (unsigned)l->dialed.port, why);
     }
     p->stats.refusals += refused;
+    l->has_just_broken = was_up;
+    if (was_up && address_equal(&l->dialed, &l->address))
+        l->last_up = l->found.addresses[l->tried - 1];
     uint32_t wait_ms = 0;
     if (!was_up) {
         l->backoff_ms = MIN(MAX(l->backoff_ms * 2, BACKOFF_MIN_MS), BACKOFF_MAX_MS);
@@ -222,7 +242,7 @@ void links_dial_now(struct peers *p, uint64_t to)
 void link_free(struct link *l)
 {
     if (l->resolving != NULL)
-        evdns_getaddrinfo_cancel(l->resolving);
+        end_lookup(l);
     if (l->conn != NULL)
         peer_conn_free(l->conn);
     event_free(l->retry);

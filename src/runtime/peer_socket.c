@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/panic.h"
+#include "runtime/lookup.h"
 
 #define BACKLOG 128
 #define KEEP_IDLE_S 1
@@ -38,26 +39,15 @@ static void set_options(int fd)
     set(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEP_COUNT);
 }
 
-static struct addrinfo *resolve(const char *host, uint16_t port, int flags, int *outcome)
+static int listen_at(const struct socket_address *at)
 {
-    char service[8];
-    snprintf(service, sizeof(service), "%u", (unsigned)port);
-    const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM,
-                                   .ai_flags = flags | AI_NUMERICSERV};
-    struct addrinfo *found = NULL;
-    *outcome = getaddrinfo(host, service, &hints, &found);
-    return *outcome == 0 ? found : NULL;
-}
-
-static int listen_at(const struct addrinfo *at)
-{
-    const int fd = socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const int fd = socket(at->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -1;
     set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
-    if (at->ai_family == AF_INET6)
+    if (at->storage.ss_family == AF_INET6)
         set(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0); /* all interfaces: of both families */
-    if (bind(fd, at->ai_addr, at->ai_addrlen) == 0 && listen(fd, BACKLOG) == 0)
+    if (bind(fd, (const struct sockaddr *)&at->storage, at->size) == 0 && listen(fd, BACKLOG) == 0)
         return fd;
     const int why = errno;
     close(fd);
@@ -68,20 +58,18 @@ static int listen_at(const struct addrinfo *at)
 enum status peer_socket_listen(const char *host, uint16_t port, int *fd, struct error *e)
 {
     const char *name = host == NULL || host[0] == '\0' ? NULL : host;
-    int outcome;
-    struct addrinfo *found = resolve(name, port, AI_PASSIVE, &outcome);
-    if (found == NULL)
-        return fail(e, STATUS_INVALID, "cannot resolve %s: %s", host, gai_strerror(outcome));
+    struct lookup_result found;
+    if (!lookup_now(name, port, AI_PASSIVE, &found))
+        return fail(e, STATUS_INVALID, "cannot resolve %s: %s", host, gai_strerror(found.outcome));
     *fd = -1;
     /* IPv6 first: without a name it takes both. */
-    for (const struct addrinfo *at = found; at != NULL && *fd < 0; at = at->ai_next)
-        if (at->ai_family == AF_INET6)
-            *fd = listen_at(at);
-    for (const struct addrinfo *at = found; at != NULL && *fd < 0; at = at->ai_next)
-        if (at->ai_family == AF_INET)
-            *fd = listen_at(at);
+    for (uint32_t i = 0; i < found.count && *fd < 0; i++)
+        if (found.addresses[i].storage.ss_family == AF_INET6)
+            *fd = listen_at(&found.addresses[i]);
+    for (uint32_t i = 0; i < found.count && *fd < 0; i++)
+        if (found.addresses[i].storage.ss_family == AF_INET)
+            *fd = listen_at(&found.addresses[i]);
     const int why = errno;
-    freeaddrinfo(found);
     if (*fd < 0)
         return fail(e, STATUS_IO, "cannot listen for peers on %s port %u: %s",
                     name == NULL ? "any interface," : name, (unsigned)port, strerror(why));
@@ -166,17 +154,4 @@ void peer_socket_hush(int fd, int bell)
 {
     if (bell > 0 && epoll_ctl(bell, EPOLL_CTL_DEL, fd, NULL) != 0)
         panic("epoll_ctl: %s", strerror(errno));
-}
-
-bool peer_socket_numeric(const char *host, uint16_t port, struct sockaddr_storage *address,
-                         socklen_t *size)
-{
-    int outcome;
-    struct addrinfo *found = resolve(host, port, AI_NUMERICHOST, &outcome);
-    if (found == NULL)
-        return false;
-    memcpy(address, found->ai_addr, found->ai_addrlen);
-    *size = found->ai_addrlen;
-    freeaddrinfo(found);
-    return true;
 }

@@ -30,8 +30,4 @@ int peer_socket_outcome(int fd);
 void peer_socket_ring(int fd, int bell);
 void peer_socket_hush(int fd, int bell); /* no longer */
 
-/* A numeric address; false: host is a name. */
-bool peer_socket_numeric(const char *host, uint16_t port, struct sockaddr_storage *address,
-                         socklen_t *size);
-
 #endif
