@@ -15,7 +15,7 @@ build="gcc make autoconf automake pkg-config libevent-dev libhiredis-dev libjson
        liblz4-dev libmpfr-dev libssl-dev libcmocka-dev libjemalloc-dev liblua5.1-0-dev openssl redis-tools"
 test_only="python3 python3-redis iproute2 tcl tcl-tls dpkg-dev mandoc bsdextrautils haproxy"
 ship_only="debhelper debootstrap systemd iproute2 python3 podman podman-compose
-           netavark aardvark-dns runc buildah prometheus python3-kubernetes python3-yaml apt-utils"
+           netavark iptables aardvark-dns runc buildah prometheus python3-kubernetes python3-yaml apt-utils"
 node=""
 command -v node >/dev/null && command -v npm >/dev/null || # from elsewhere, perhaps, which excludes the package
     node="nodejs npm"
