@@ -1,6 +1,7 @@
-#define _GNU_SOURCE /* pthread_setname_np() */
+#define _GNU_SOURCE /* pthread_setname_np(), sched_getaffinity() */
 #include "base/thread.h"
 
+#include <sched.h>
 #include <signal.h>
 #include <string.h>
 #include <time.h>
@@ -43,6 +44,12 @@ int thread_start_detached(const char *name, void *(*run)(void *), void *context)
     if (outcome == 0)
         pthread_detach(thread);
     return outcome;
+}
+
+size_t thread_processors(void)
+{
+    cpu_set_t usable;
+    return sched_getaffinity(0, sizeof(usable), &usable) == 0 ? (size_t)CPU_COUNT(&usable) : 0;
 }
 
 uint64_t thread_cpu_us(pthread_t thread)

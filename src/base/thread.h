@@ -12,6 +12,9 @@ void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), voi
 /* One that nobody joins, and without which the process can go on: 0, or an errno. */
 int thread_start_detached(const char *name, void *(*run)(void *), void *context);
 
+/* How many this process may run on; 0: more than the system call tells of. */
+size_t thread_processors(void);
+
 /* Processor time of a thread that runs. */
 uint64_t thread_cpu_us(pthread_t thread);
 

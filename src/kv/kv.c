@@ -78,6 +78,11 @@ bool kv_compact_step(struct kv *kv)
     return kv->ops->compact_step == NULL || kv->ops->compact_step(kv);
 }
 
+uint64_t kv_ingest_delay_us(struct kv *kv, int64_t room)
+{
+    return kv->ops->ingest_delay_us == NULL ? 0 : kv->ops->ingest_delay_us(kv, room);
+}
+
 enum status kv_hold_compactions(struct kv *kv, bool holds, struct error *e)
 {
     return kv->ops->hold_compactions == NULL ? STATUS_OK : kv->ops->hold_compactions(kv, holds, e);

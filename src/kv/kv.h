@@ -152,6 +152,11 @@ bool kv_compact_step(struct kv *kv);
  * the thread that ingests. State DB only. */
 enum status kv_hold_compactions(struct kv *kv, bool holds, struct error *e) MUST_CHECK;
 
+/* How long the thread that ingests should wait for each MiB, so that compactions keep up and never
+ * need more than room: free bytes that they may take, negative if they have taken more. A second or
+ * so at most; 0 while none runs. */
+uint64_t kv_ingest_delay_us(struct kv *kv, int64_t room);
+
 /* A copy that can be opened, in a directory that must not exist yet, by hard links where that is
  * possible. Whole and durable when it returns STATUS_OK. */
 enum status kv_checkpoint(struct kv *kv, const char *path, struct error *e) MUST_CHECK;

@@ -22,6 +22,7 @@ struct kv_ops {
     enum status (*ingest)(struct kv *kv, const struct kv_ingest *ingest, struct error *e);
     bool (*compact_step)(struct kv *kv); /* NULL: deleted rows take no space */
     enum status (*hold_compactions)(struct kv *kv, bool holds, struct error *e); /* the same */
+    uint64_t (*ingest_delay_us)(struct kv *kv, int64_t room);                    /* the same */
     enum status (*give_back)(struct kv *kv, const struct kv_range *ranges, size_t count,
                              enum kv_pace pace, struct error *e);
     enum status (*checkpoint)(struct kv *kv, const char *path, struct error *e);

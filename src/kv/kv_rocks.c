@@ -37,8 +37,7 @@
 
 static const struct kv_ops rocks_ops;
 
-/* Takes RocksDB's error text, NULL = none, and frees it. */
-static enum status rocks_failed(const char *path, char *text, struct error *e)
+enum status rocks_failed(const char *path, char *text, struct error *e)
 {
     if (text == NULL)
         return STATUS_OK;
@@ -166,27 +165,34 @@ static enum status open_trash(struct disk *d, struct kv_rocks *k, struct error *
     return disk_remove(d, path, e);
 }
 
-/* The distribution's RocksDB ends the process by an assertion where the files that it makes at its
- * opening find no room: some small ones, and a table of the rows in its log. */
-static enum status look_for_room(struct disk *d, struct kv_rocks *k, uint64_t hold_below_bytes,
+enum status rocks_bytes_in_files(struct kv_rocks *k, const char *suffix, uint64_t *bytes,
                                  struct error *e)
 {
     struct buf names = {0};
-    uint64_t needed = OPEN_BYTES, free_bytes = 0;
-    enum status status = disk_list(d, k->path, &names, e);
+    enum status status = disk_list(k->disk, k->path, &names, e);
     const char *name = (const char *)buf_data(&names);
     const char *end = name + names.size;
     for (; status == STATUS_OK && name < end; name += strlen(name) + 1) {
         char path[DISK_PATH_MAX];
         uint64_t size = 0;
-        if (!string_has_suffix(name, ".log"))
+        if (!string_has_suffix(name, suffix))
             continue;
         status = disk_join(path, k->path, name, e);
         if (status == STATUS_OK)
-            status = disk_size(d, path, &size, e);
-        needed += size;
+            status = disk_size(k->disk, path, &size, e);
+        *bytes += size;
     }
     buf_clear(&names);
+    return status;
+}
+
+/* The distribution's RocksDB ends the process by an assertion where the files that it makes at its
+ * opening find no room: some small ones, and a table of the rows in its log. */
+static enum status look_for_room(struct disk *d, struct kv_rocks *k, uint64_t hold_below_bytes,
+                                 struct error *e)
+{
+    uint64_t needed = OPEN_BYTES, free_bytes = 0;
+    enum status status = rocks_bytes_in_files(k, ".log", &needed, e);
     if (status == STATUS_OK)
         status = disk_space(d, k->path, &free_bytes, e);
     if (status == STATUS_OK && free_bytes < needed)
@@ -247,8 +253,10 @@ enum status kv_rocks_open(struct disk *d, const struct kv_options *options, stru
         status = look_for_room(d, k, options->hold_below_bytes, e);
     if (status == STATUS_OK)
         status = open_database(k, e);
-    if (status == STATUS_OK && !k->wal && !k->read_only)
+    if (status == STATUS_OK && !k->wal && !k->read_only) {
+        rocks_fit_compactions(k);
         status = sweep_ingest_dir(d, k, e);
+    }
     if (status != STATUS_OK) {
         rocks_free(k);
         return status;
@@ -407,7 +415,7 @@ static enum status bytes_behind(struct kv_rocks *k, struct kv_range range, uint6
     return rocks_failed(k->path, text, e);
 }
 
-static uint64_t property(struct kv_rocks *k, const char *name)
+uint64_t rocks_property(struct kv_rocks *k, const char *name)
 {
     uint64_t value = 0;
     return rocksdb_property_int(k->db, name, &value) == 0 ? value : 0;
@@ -433,9 +441,9 @@ static enum status drop_range(struct kv_rocks *k, struct kv_range range, uint64_
         return status;
     uint64_t stays;
     status = bytes_behind(k, range, &stays, e);
-    const uint64_t files = property(k, "rocksdb.live-sst-files-size");
+    const uint64_t files = rocks_property(k, "rocksdb.live-sst-files-size");
     /* What is in memory is the newest, and goes to a file with the rest. */
-    const uint64_t written = stays + property(k, "rocksdb.cur-size-all-mem-tables");
+    const uint64_t written = stays + rocks_property(k, "rocksdb.cur-size-all-mem-tables");
     if (status != STATUS_OK || !is_worthwhile(k, files - MIN(files, stays), written, thoroughly))
         return status;
     if (written > room)
@@ -459,32 +467,6 @@ static enum status rocks_drop_range(struct kv *kv, struct kv_range range, uint64
 
 /* ---- writing a database without ---- */
 
-static bool rocks_compact_step(struct kv *kv)
-{
-    struct kv_rocks *k = rocks_of(kv);
-    CHECK(!k->wal);
-    if (property(k, "rocksdb.num-running-compactions") > 0)
-        return false;
-    char *text = NULL;
-    rocksdb_suggest_compact_range(k->db, NULL, 0, NULL, 0, &text);
-    rocksdb_free(text); /* a hint: what is wrong with the files is told by who needs them */
-    return true;
-}
-
-static enum status rocks_hold_compactions(struct kv *kv, bool holds, struct error *e)
-{
-    struct kv_rocks *k = rocks_of(kv);
-    CHECK(!k->wal);
-    if (holds == k->holds_compactions)
-        return STATUS_OK;
-    const char *const name = "disable_auto_compactions", *const value = holds ? "true" : "false";
-    char *text = NULL;
-    rocksdb_set_options(k->db, 1, &name, &value, &text);
-    k->holds_compactions = holds; /* it is in force before RocksDB writes it down */
-    return rocks_failed(k->path, text, e);
-}
-
-/* The path of a file to be ingested. */
 static void ingest_path(const struct kv_rocks *k, const char *name, char path[static DISK_PATH_MAX])
 {
     const int size = snprintf(path, DISK_PATH_MAX, "%s/" INGEST_DIR "/%s", k->path, name);
@@ -565,6 +547,7 @@ static enum status take_in(struct kv_rocks *k, const char *const *files, size_t 
     rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
     rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
     char *text = NULL;
+    rocks_fit_compactions(k);
     rocks_starts_change_begin(&k->starts);
     rocksdb_ingest_external_file(k->db, files, count, options, &text);
     rocks_starts_change_end(&k->starts);
@@ -727,7 +710,7 @@ static uint64_t count_files(struct kv_rocks *k)
 /* RocksDB counts them from its start on; one is over when something was written after it. */
 static bool has_background_error(struct kv_rocks *k)
 {
-    const unsigned errors = (unsigned)property(k, "rocksdb.background-errors");
+    const unsigned errors = (unsigned)rocks_property(k, "rocksdb.background-errors");
     const unsigned successes = atomic_load(&k->successes);
     if (atomic_exchange(&k->errors, errors) != errors)
         atomic_store(&k->successes_at_error, successes);
@@ -737,15 +720,15 @@ static bool has_background_error(struct kv_rocks *k)
 static void rocks_stats(struct kv *kv, struct kv_stats *stats, struct buf *text)
 {
     struct kv_rocks *k = rocks_of(kv);
-    stats->rows_estimate = property(k, "rocksdb.estimate-num-keys");
-    stats->disk_bytes = property(k, "rocksdb.total-sst-files-size");
-    stats->memory_bytes = property(k, "rocksdb.cur-size-all-mem-tables") +
-                          property(k, "rocksdb.estimate-table-readers-mem");
-    stats->cache_bytes = property(k, "rocksdb.block-cache-usage");
-    stats->cache_bytes_max = property(k, "rocksdb.block-cache-capacity");
+    stats->rows_estimate = rocks_property(k, "rocksdb.estimate-num-keys");
+    stats->disk_bytes = rocks_property(k, "rocksdb.total-sst-files-size");
+    stats->memory_bytes = rocks_property(k, "rocksdb.cur-size-all-mem-tables") +
+                          rocks_property(k, "rocksdb.estimate-table-readers-mem");
+    stats->cache_bytes = rocks_property(k, "rocksdb.block-cache-usage");
+    stats->cache_bytes_max = rocks_property(k, "rocksdb.block-cache-capacity");
     stats->files = count_files(k);
-    stats->compactions_pending = property(k, "rocksdb.compaction-pending");
-    stats->compactions_running = property(k, "rocksdb.num-running-compactions");
+    stats->compactions_pending = rocks_property(k, "rocksdb.compaction-pending");
+    stats->compactions_running = rocks_property(k, "rocksdb.num-running-compactions");
     stats->background_error = has_background_error(k);
     if (text == NULL)
         return;
@@ -763,6 +746,7 @@ static const struct kv_ops rocks_ops = {
     .write = rocks_write,
     .drop_range = rocks_drop_range,
     .ingest = rocks_ingest,
+    .ingest_delay_us = rocks_ingest_delay_us,
     .compact_step = rocks_compact_step,
     .hold_compactions = rocks_hold_compactions,
     .give_back = rocks_give_back,

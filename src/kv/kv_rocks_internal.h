@@ -1,5 +1,5 @@
-/* kv_rocks_internal.h -- what the two halves of RocksDB's databases share: kv_rocks.c (opening,
- * writing, rows by key) and kv_rocks_walk.c (iterators). */
+/* kv_rocks_internal.h -- what the parts of RocksDB's databases share: kv_rocks.c (opening,
+ * writing, rows by key), kv_rocks_walk.c (iterators) and kv_rocks_compactions.c. */
 
 #ifndef KV_KV_ROCKS_INTERNAL_H
 #define KV_KV_ROCKS_INTERNAL_H
@@ -19,6 +19,7 @@ struct kv_rocks {
     struct disk *disk;
     char path[DISK_PATH_MAX];
     bool wal, read_only, holds_compactions;
+    bool is_tight; /* compactions are kept small, for lack of disk space */
     size_t write_buffer_bytes;
     rocksdb_t *db;
     rocksdb_column_family_handle_t *family;
@@ -46,9 +47,15 @@ static inline const char *rocks_chars(struct bytes b)
     return b.data == NULL ? "" : b.data;
 }
 
-/* Takes RocksDB's error text of reading, NULL = none, and frees it. Damage of a state is noted for
- * the next start. */
+/* Takes RocksDB's error text, NULL = none, and frees it. */
+enum status rocks_failed(const char *path, char *text, struct error *e);
+/* The same of reading: damage of a state is noted for the next start. */
 enum status rocks_read_failed(struct kv_rocks *k, char *text, struct error *e);
+
+uint64_t rocks_property(struct kv_rocks *k, const char *name); /* 0 if there is none */
+/* Adds the sizes of the directory's files with that suffix to *bytes. */
+enum status rocks_bytes_in_files(struct kv_rocks *k, const char *suffix, uint64_t *bytes,
+                                 struct error *e);
 
 enum status rocks_get_with(struct kv_rocks *k, const rocksdb_readoptions_t *options,
                            struct bytes key, struct buf *value, struct error *e);
@@ -56,6 +63,13 @@ void rocks_snapshots_init(struct kv_rocks *k);
 struct kv *rocks_snapshot(struct kv *kv, bool is_brief);
 /* Until the brief ones that are open now are closed. */
 void rocks_snapshots_wait(struct kv_rocks *k);
+
+/* Fits the number and the size of further compactions to the free space. */
+void rocks_fit_compactions(struct kv_rocks *k);
+/* Their part of struct kv_ops. */
+bool rocks_compact_step(struct kv *kv);
+enum status rocks_hold_compactions(struct kv *kv, bool holds, struct error *e);
+uint64_t rocks_ingest_delay_us(struct kv *kv, int64_t room);
 
 /* The iterators' part of struct kv_ops. snapshot NULL: now. */
 struct kv_iterator *rocks_iterate_at(struct kv_rocks *k, const rocksdb_snapshot_t *snapshot,

@@ -3,13 +3,15 @@
 #include "kv/kv_rocks_options.h"
 
 #include "base/crc32c.h"
+#include "base/thread.h"
 
 /* Of the log. What was written is never read again from there, so it leaves memory soon; a file of
  * the log is as large. Behind a slow disk more of them wait, 128 MiB in all. */
 #define WRITE_BUFFER_BYTES ((size_t)4 << 20)
 #define WRITE_BUFFERS_MAX 32
 #define BLOCK_CACHE_BYTES ((size_t)8 << 20)
-#define BACKGROUND_JOBS 2         /* one flush, one compaction: small machines, and latency first */
+#define BACKGROUND_JOBS 2         /* one flush, one compaction */
+#define COMPACTIONS_MAX 8
 #define OPEN_FILES_MAX 512        /* table files; clients need descriptors too */
 #define OPEN_FILES_LOOK 64        /* the same, of a database that is looked through once */
 #define INFO_LOG_BYTES ((size_t)1 << 20)
@@ -19,7 +21,6 @@
 #define INFO_LOG_FATAL 4
 #define MANIFEST_BYTES ((size_t)16 << 20)
 #define MANIFEST_STEP_BYTES ((size_t)64 << 10) /* room taken at a time; left alone 4 MiB */
-#define TABLE_FILE_BYTES ((uint64_t)64 << 20)
 #define FILE_BUFFER_BYTES ((uint64_t)256 << 10) /* of a file being written; left alone 1 MiB */
 #define SYNC_STEP_BYTES ((uint64_t)1 << 20) /* background files are written back as they grow */
 /* With 10, one of a hundred look-ups of new keys reads a block for nothing, and such blocks fill
@@ -85,11 +86,21 @@ static void set_log_options(rocksdb_options_t *o, const struct kv_options *optio
     rocksdb_options_set_target_file_size_base(o, LOG_FILE_BYTES);
 }
 
+/* Half of the processors are left to the loops. */
+size_t rocks_compactions_max(void)
+{
+    return MIN(MAX(thread_processors() / 2, 1), COMPACTIONS_MAX);
+}
+
 static void set_state_options(rocksdb_options_t *o)
 {
+    rocksdb_options_set_max_background_compactions(o, (int)rocks_compactions_max());
+    /* Files are cut so that those below each are no more: a nearly full disk has that room. */
+    rocksdb_options_set_max_compaction_bytes(o, KV_ONE_LEVEL_BYTES);
     rocksdb_options_set_compression(o, rocksdb_lz4_compression);
     rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 1);
-    rocksdb_options_set_target_file_size_base(o, TABLE_FILE_BYTES);
+    rocksdb_options_set_target_file_size_base(o, ROCKS_TABLE_FILE_BYTES);
+    rocksdb_options_set_max_bytes_for_level_base(o, KV_ONE_LEVEL_BYTES);
 }
 
 static void set_table_options(rocksdb_options_t *o, const struct kv_options *options,

@@ -28,17 +28,11 @@
 /* A flush starts at this part of the cache's size: a key that changes often is then written once.
  * With a quarter MSET was 12 % slower, and memory the same. */
 #define DIRTY_SHARE 2
+#define PACE_BYTES ((uint64_t)32 << 10) /* between two pauses */
+#define LOOK_BYTES ((uint64_t)1 << 20)  /* between two looks at the compactions */
+#define PAUSE_US_MAX 1000000            /* behind a large row */
 
 /* --- in the worker ---------------------------------------------------------------------------- */
-
-static bool next_row(void *context, struct kv_row *row)
-{
-    struct flush *f = context;
-    if (!cache_cut_next(f->cut, row))
-        return false;
-    f->tombstones += row->deleted;
-    return true;
-}
 
 /* UINT64_MAX where it is not watched; unknown where it cannot be told. */
 static uint64_t free_space(const struct shard_options *o, uint64_t unknown)
@@ -48,6 +42,44 @@ static uint64_t free_space(const struct shard_options *o, uint64_t unknown)
     if (o->disk_reserve == 0)
         return UINT64_MAX;
     return disk_space(o->disk, o->dir, &free_bytes, &e) == STATUS_OK ? free_bytes : unknown;
+}
+
+/* Compactions are to stay above the limit at which writes are refused (space.c). */
+static uint64_t delay_us(const struct flush *f)
+{
+    const struct shard_options *o = &f->shard->o;
+    const uint64_t free_bytes = free_space(o, UINT64_MAX);
+    const uint64_t kept =
+        o->disk_reserve + MAX(o->disk_reserve, KV_ONE_LEVEL_BYTES) + cache_cut_bytes(f->cut);
+    return free_bytes > INT64_MAX ? 0 : kv_ingest_delay_us(f->kv, (int64_t)(free_bytes - kept));
+}
+
+/* Writers get room in the cache as the cut is written, so many short pauses slow them evenly. */
+static void keep_pace(struct flush *f)
+{
+    const struct workers_port *workers = &f->shard->o.workers;
+    const uint64_t bytes = f->written_bytes - f->paced_bytes;
+    if (bytes < PACE_BYTES || workers->pause == NULL || f->is_awaited)
+        return;
+    f->paced_bytes = f->written_bytes;
+    if (f->written_bytes >= f->look_bytes) {
+        f->delay_us = delay_us(f);
+        f->look_bytes = f->written_bytes + LOOK_BYTES;
+    }
+    const uint64_t pause_us = MIN(bytes * f->delay_us >> 20, PAUSE_US_MAX);
+    if (pause_us > 0 && workers->pause(workers->context, pause_us))
+        f->paused_us += pause_us;
+}
+
+static bool next_row(void *context, struct kv_row *row)
+{
+    struct flush *f = context;
+    keep_pace(f);
+    if (!cache_cut_next(f->cut, row))
+        return false;
+    f->tombstones += row->deleted;
+    f->written_bytes += row->key.size + row->value.size;
+    return true;
 }
 
 /* A flush that fills the disk would take the log with it. */
@@ -147,6 +179,9 @@ static void done(struct job *job)
     if (f->status != STATUS_OK) /* what lies on the disk is known only after a new start (D16) */
         panic("flush of the state failed: %s. Nothing is lost, the log holds it; look after the"
               " disk, then start it again", f->error.text);
+    if (f->paused_us >= PAUSE_US_MAX)
+        log_warn("flush", "slowed for compactions; more free disk space would spare that",
+                 "paused_ms=%" PRIu64 " free=%" PRIu64, f->paused_us / 1000, f->free_bytes);
     cache_clean(s->cache, cut);
     s->durable_index = f->index;
     s->durable_term = f->term;
@@ -274,6 +309,7 @@ bool shard_flush(struct shard *s)
         start(s);
     else
         s->flush_wanted = true;
+    s->flush.is_awaited = true;
     return s->flush.cut == NULL && !is_dirty(s, &stats); /* the workers may be in place */
 }
 

@@ -59,6 +59,8 @@ static void tell(struct shard *s)
 
 void install_turn(struct shard *s)
 {
+    if (s->install.step == INSTALL_DUE)
+        s->flush.is_awaited = true;
     if (s->install.step == INSTALL_DUE && s->committed_count == 0 && s->flush.cut == NULL &&
         s->fetches.busy_count == 0 && s->rehearsals.count == 0 && s->long_count == 0 &&
         s->read_ahead.busy_count == 0 && !s->purge.is_surveying) {

@@ -91,6 +91,9 @@ struct flush {
     uint64_t live_bytes; /* of keys and values in it; UINT64_MAX: graves were left */
     uint64_t tombstones; /* that it wrote */
     uint64_t state_rows; /* after it; an estimate */
+    uint64_t written_bytes, paced_bytes, look_bytes; /* so far; at the last pause; the next look */
+    uint64_t delay_us, paused_us;                    /* for each MiB, by the last look; in all */
+    atomic_bool is_awaited;                          /* it pauses no more */
     enum status status;
     struct error error;
 };

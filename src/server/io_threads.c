@@ -6,12 +6,10 @@
  *     tell(owner, IO_INPUT)             <--+--    in is full, or has what there was
  */
 
-#define _GNU_SOURCE /* sched_getaffinity() */
 #include "server/io_threads.h"
 
 #include <errno.h>
 #include <pthread.h>
-#include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -423,10 +421,7 @@ size_t io_threads_wanted(const struct io_threads *io)
  * processors, too; and reading and writing take some three times what a command does. */
 size_t io_threads_default(void)
 {
-    cpu_set_t usable;
-    if (sched_getaffinity(0, sizeof(usable), &usable) != 0)
-        return 0; /* more processors than a set has: who runs such a machine sets io-threads */
-    const size_t count = (size_t)CPU_COUNT(&usable);
+    const size_t count = thread_processors();
     return count < 4 ? 0 : MIN(count / 2 - 1, 4);
 }
 
