@@ -467,6 +467,7 @@ static enum status rocks_drop_range(struct kv *kv, struct kv_range range, uint64
 
 /* ---- writing a database without ---- */
 
+/* The path of a file to be ingested. */
 static void ingest_path(const struct kv_rocks *k, const char *name, char path[static DISK_PATH_MAX])
 {
     const int size = snprintf(path, DISK_PATH_MAX, "%s/" INGEST_DIR "/%s", k->path, name);

@@ -45,7 +45,6 @@ enum status rocks_hold_compactions(struct kv *kv, bool holds, struct error *e)
     return rocks_failed(k->path, text, e);
 }
 
-/* The path of a file to be ingested. */
 /* All databases of the process share the pool. One thread more than the state may use is the
  * log's, which else grows for as long as a compaction of the state takes. */
 static void fit_threads(uint64_t free_bytes)

@@ -95,7 +95,7 @@ size_t rocks_compactions_max(void)
 static void set_state_options(rocksdb_options_t *o)
 {
     rocksdb_options_set_max_background_compactions(o, (int)rocks_compactions_max());
-    /* Files are cut so that those below each are no more: a nearly full disk has that room. */
+    /* A file overlaps at most so much of the next level: a nearly full disk has room for that. */
     rocksdb_options_set_max_compaction_bytes(o, KV_ONE_LEVEL_BYTES);
     rocksdb_options_set_compression(o, rocksdb_lz4_compression);
     rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 1);
