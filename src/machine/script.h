@@ -52,6 +52,7 @@ struct script_run {
     bool has_written;     /* a savepoint stands */
     bool was_full;        /* over maxmemory when it began */
     struct script_effects *effects;
+    uint32_t idle_checks; /* of a rehearsal, since its last command */
 
     enum script_end end;
     uint64_t instructions; /* that it has taken */

@@ -15,6 +15,7 @@
 #define FIRST_STRING_TABLE (32 * sizeof(void *)) /* Lua's MINSTRTABSIZE */
 #define CONCAT_PROBE 7777       /* bytes that are concatenated once, to find the buffer */
 #define STRING_HEAD 24          /* of a string in Lua 5.1, before its bytes and a NUL */
+#define IDLE_INSTRUCTIONS 100000 /* that a rehearsal may at least take between two commands */
 #define CHARGED_BLOCK 4096      /* smaller blocks are paid for by the instructions around them */
 #define LARGE_BLOCK ((size_t)1 << 20)
 #define CACHED_MAX 500          /* compiled scripts */
@@ -173,11 +174,18 @@ static void memory_step(struct script_engine *e, lua_State *L)
         end_run(L, SCRIPT_OVER_MEMORY);
 }
 
+/* A rehearsal that only computes brings no rows, while its client waits for a thread that gets a
+ * thirtieth of a busy processor. */
+static bool rehearses_in_vain(struct script_run *run)
+{
+    return run->outer->rehearsal != NULL && ++run->idle_checks > IDLE_INSTRUCTIONS / CHECK_STEP;
+}
+
 /* The host of who waits for the reply looks after others, and may want the end of a read. */
 static void ask_host(struct script_engine *e, lua_State *L)
 {
     const struct exec *x = e->run == NULL ? NULL : e->run->outer;
-    if (x != NULL && !rehearsal_goes_on(x))
+    if (x != NULL && (!rehearsal_goes_on(x) || rehearses_in_vain(e->run)))
         end_run(L, SCRIPT_KILLED);
     if (x == NULL || x->client == NULL || x->host->script_poll == NULL)
         return;

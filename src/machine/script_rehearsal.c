@@ -71,6 +71,7 @@ void script_rehearse_call(struct script_run *run, const struct bytes *args, uint
     x.arena = &arena;
     x.reply.out = reply;
     x.reply.protocol = run->protocol;
+    run->idle_checks = 0;
     if (!rehearse_command(run, &x))
         run->end = SCRIPT_KILLED;
     arena_clear(&arena);

@@ -217,6 +217,7 @@ static void a_rehearsal_ends_whatever_the_script_does(void **state)
         "redis.pcall('KEYS', '*') " SUM,
         "redis.pcall('DEBUG', 'PANIC') " SUM,
         "redis.pcall('GET') " SUM,
+        "for i = 1, 300000 do end " SUM,
         "no Lua",
         "local t = {} t[1] = t t[2] = t return t",
     };
@@ -226,6 +227,9 @@ static void a_rehearsal_ends_whatever_the_script_does(void **state)
         assert_int_equal(jobs_of_write(&w, REQUEST("eval", sources[i], "0", "0")), 1);
         assert_true(lacks_rows(&w, REQUEST("get", "k0")));
     }
+    const char *computes = EACH("for j = 1, 20000 do end redis.call('GET', 'k' .. i)");
+    assert_int_equal(jobs_of_write(&w, REQUEST("eval", computes, "0", "100")), 1);
+    assert_false(lacks_rows(&w, REQUEST("get", "k199")));
     w.look_us = 20000; /* each row takes so long */
     assert_int_equal(jobs_of_write(&w, REQUEST("eval", sum, "0", "0")), 1);
     assert_false(lacks_rows(&w, REQUEST("get", "k9")));
