@@ -45,17 +45,29 @@ class SmallDisk:
         info = os.statvfs(self.path)
         return info.f_bavail * info.f_frsize
 
+    def written(self):
+        """Bytes in files. It grows also while RocksDB writes into space that it has allocated before."""
+        total = 0
+        for folder, _, names in os.walk(self.path):
+            for name in names:
+                with contextlib.suppress(FileNotFoundError):
+                    total += os.path.getsize(os.path.join(folder, name))
+        return total
+
     def settle(self):
         """Waits until RocksDB has ended what it was at."""
-        end, last, since = time.monotonic() + 60, -1, 0.0
+        since = time.monotonic()
+        end, last = since + 60, (self.free(), self.written())
         while time.monotonic() - since < 1:
-            assert time.monotonic() < end, "%d bytes are free, and it changes still" % last
-            if abs(self.free() - last) > 1 << 20:
-                last, since = self.free(), time.monotonic()
+            assert time.monotonic() < end, "%d bytes are free, and it changes still" % self.free()
             time.sleep(0.05)
+            now = self.free(), self.written()
+            if any(abs(new - old) > 1 << 20 for new, old in zip(now, last)):
+                last, since = now, time.monotonic()
 
     def take(self, left):
         """Somebody else's file takes all but left MiB: what RocksDB gives back changes no level then."""
+        self.settle()
         size = self.free() - (left << 20)
         with open(os.path.join(self.path, "somebody-else-s"), "wb") as f:
             if size > 0:
@@ -187,7 +199,6 @@ def a_leader_with_a_full_disk_hands_over_and_catches_up_later():
             assert len(refused) <= 3, "%d refusals, though a majority has room" % len(refused)
             assert first.running(), "the node with the full disk ended:\n" + first.log_tail()
             assert cluster.leader() is not first, "the node with the full disk still leads"
-            disk.settle()
             disk.take(48)  # half of the reserve is 64; a log that is cut gives less back
             wait_space(first, "none")
             assert error_of(first, "SET", "x", "1").startswith("MISCONF")
@@ -321,7 +332,6 @@ def compactions_wait_for_room_also_after_a_restart():
         acknowledged, refused = fill(node, 0, 1600)
         assert refused is None, refused
         wait_flushed(node)
-        disk.settle()
         disk.take(100)  # deletions are taken; a compaction writes 150
         tables = set(node.tables())
         for _ in range(2):
@@ -387,7 +397,6 @@ def two_full_disks_of_three_refuse_writes_until_there_is_room():
                 if error is not None and not numbers:
                     break
             assert refused is not None and refused.startswith("MISCONF"), refused
-            time.sleep(1)  # RocksDB ends what it was at
             for disk in (one, other):
                 disk.take(72)  # far from 128, the reserve, and from what a node needs to go on
             time.sleep(1)  # longer than levels take to be seen and told
