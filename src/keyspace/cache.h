@@ -38,7 +38,7 @@ struct cache_cut;
 
 enum direction { FORWARD, BACKWARD };
 
-/* size_bytes: aim for clean rows and bound for dirty ones (cache_is_pressed); 0 keeps nothing that
+/* size_bytes: aim for clean rows and bound for dirty ones (cache_is_full); 0 keeps nothing that
  * is clean. Borrows kv. */
 struct cache *cache_new(struct kv *kv, size_t size_bytes);
 void cache_free(struct cache *c);
@@ -262,8 +262,10 @@ void cache_cut_abandon(struct cache *c, struct cache_cut *cut);
 
 /* Of rows that are in memory alone until a flush has ended. */
 size_t cache_unflushed_bytes(const struct cache *c);
-/* Apply has to wait: they exceed 3/4 of the size, or would long before the running flush ends. */
-bool cache_is_pressed(const struct cache *c);
+/* Bytes until they exceed 3/4 of the size, or would long before the running flush ends. */
+int64_t cache_room(const struct cache *c);
+bool cache_is_pressed(const struct cache *c); /* that is negative: writers have to wait */
+bool cache_is_full(const struct cache *c);    /* by 1/8 of the size: apply has to wait */
 /* The worker has got on with the cut between the last two turns. */
 bool cache_cut_is_moving(const struct cache *c);
 

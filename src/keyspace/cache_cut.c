@@ -392,17 +392,23 @@ size_t cache_unflushed_bytes(const struct cache *c)
 
 /* Half of the room is there at once, the rest as the cut is written. So writers that are quicker
  * than the flush wait often and briefly, not once until its end. The next cut leaves room, too. */
-bool cache_is_pressed(const struct cache *c)
+int64_t cache_room(const struct cache *c)
 {
     const size_t bytes_max = c->size_bytes / 4 * 3;
-    if (cache_unflushed_bytes(c) > bytes_max)
-        return true;
-    if (!cache_is_flushing(c))
-        return false;
+    if (!cache_is_flushing(c) || c->frozen_bytes >= bytes_max)
+        return (int64_t)bytes_max - (int64_t)cache_unflushed_bytes(c);
     const size_t half = MIN(bytes_max - c->frozen_bytes, c->size_bytes / 2) / 2;
     const size_t seen = c->cut->seen_bytes;
-    if (c->dirty_bytes <= half || seen == 0)
-        return c->dirty_bytes > half;
-    const double written = (double)seen / (double)MAX(c->cut->bytes, seen);
-    return (double)(c->dirty_bytes - half) > (double)half * written;
+    const double written = seen == 0 ? 0 : (double)seen / (double)MAX(c->cut->bytes, seen);
+    return (int64_t)((double)half * (1 + written)) - (int64_t)c->dirty_bytes;
+}
+
+bool cache_is_pressed(const struct cache *c)
+{
+    return cache_room(c) < 0;
+}
+
+bool cache_is_full(const struct cache *c)
+{
+    return cache_room(c) < -(int64_t)(c->size_bytes / 8);
 }

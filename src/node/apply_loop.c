@@ -122,6 +122,7 @@ static uint32_t apply_one(struct shard *s, const struct committed *committed)
     };
     uint32_t count;
     struct batch *b = batch_of(s, &entry, &count);
+    const size_t unflushed_before = cache_unflushed_bytes(s->cache);
     s->applying = b;
     panic_note("while it applied entry", entry.index);
     apply_mark_set(s, entry.index);
@@ -145,6 +146,7 @@ static uint32_t apply_one(struct shard *s, const struct committed *committed)
     if (b != NULL) {
         s->phases.since_us = b->count > 0 ? batch_record(b, 0)->since_us : b->mailed_us;
         s->phases.mailed_us = b->mailed_us;
+        room_charge(s, unflushed_before);
         resume_applied(s, b, left_out);
         propose_settle(s, b);
     }
@@ -180,7 +182,7 @@ static void note_phases(struct shard *s, uint64_t began_us, uint64_t ended_us)
 bool apply_is_due(const struct shard *s)
 {
     return s->committed_count > 0 && s->committed[s->committed_first].missing_rows == 0 &&
-           !cache_is_pressed(s->cache) && !eviction_holds_apply(s);
+           !cache_is_full(s->cache) && !eviction_holds_apply(s);
 }
 
 /* The rows that were fetched for the next entry may tell of others: those of elements. */

@@ -33,7 +33,7 @@ static struct batch *find(struct shard *s, const void *owner)
 
 static struct batch *begin(struct shard *s, const void *owner, bool is_stale)
 {
-    struct batch *b = batch_new(&s->pool), **chain = chain_of(s, owner);
+    struct batch *b = batch_new(&s->read_pool), **chain = chain_of(s, owner);
     b->is_cold = true;
     b->is_stale = is_stale;
     b->owner = owner;
@@ -52,7 +52,7 @@ void cold_end(struct shard *s, struct batch *b)
     CHECK(s->cold_count > 0);
     s->cold_count--;
     CHECK(b->missing_rows == 0);
-    batch_free(&s->pool, b);
+    batch_free(&s->read_pool, b);
 }
 
 /* Walks come last: the rows that r names tell whether it has any. */
@@ -107,7 +107,7 @@ bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struc
     if (is_new)
         queue_push_back(cold->missing_rows > 0 ? &s->cold : &s->cold_ready, &cold->node);
     cold->clock_ms = MAX(cold->clock_ms, b->clock_ms);
-    batch_add(&s->pool, cold, r, record);
+    batch_add(&s->read_pool, cold, r, record);
     record->slot = NULL;
     return true;
 }
@@ -148,6 +148,6 @@ void cold_free_all(struct shard *s)
 {
     struct queue_node *node;
     while ((node = queue_first(&s->cold)) != NULL || (node = queue_first(&s->cold_ready)) != NULL)
-        batch_free(&s->pool, container_of(node, struct batch, node));
+        batch_free(&s->read_pool, container_of(node, struct batch, node));
     s->cold_count = 0;
 }

@@ -304,7 +304,7 @@ void fetch_for_read(struct shard *s, const struct request *r, struct batch *read
 {
     struct search search = {.shard = s, .awaited = {&reads->missing_rows, .reads = reads},
                             .pass = reads->tries,
-                            .is_lone = s->pool.requests <= 1 && r->arg_count <= FEW_ARGS};
+                            .is_lone = requests_in_flight(s) <= 1 && r->arg_count <= FEW_ARGS};
     if (fetch_may_begin(s) && (r->arg_count >= FETCH_MANY_ARGS || is_due(s, &search)))
         machine_tell_missing(s->machine, r, &(struct missing_rows){fetch_row, &search});
 }

@@ -20,7 +20,7 @@
 
 #define RETRY_US ((uint64_t)1000000) /* after a full disk; */
 #define RETRY_SHARE 10        /* and so many times as long as it took to find out */
-#define PRESSED_US 10000      /* a look at the cache while apply waits for it */
+#define PRESSED_US 10000      /* a look at the cache while writers wait for it */
 #define SLICE_PAUSE_US 1000   /* between slices of the cache's own work */
 #define RANGES_US 1000000     /* dropped ranges, and the memory of their rows, wait no longer */
 #define KEPT_SHARE 4          /* this part of disk-reserve stays free of flushes, compactions */
@@ -277,7 +277,7 @@ static void note_progress(struct shard *s)
 {
     if (!cache_cut_is_moving(s->cache) || !cache_is_pressed(s->cache) || s->flush_retry_us != 0)
         return;
-    s->pressed_us = s->now_us;
+    s->room.pressed_us = s->now_us;
     if (s->committed_count > 0 && !s->backlog.is_behind)
         s->slow_until_us = MAX(s->slow_until_us, s->now_us);
 }

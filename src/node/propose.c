@@ -32,45 +32,9 @@
 #define PAUSE_TIMES 32            /* the apply of our last batch; */
 #define PAUSE_STEP_US 8000        /* once more after each of these, */
 #define PAUSE_SHARE 5             /* up to this part of quorum-wait-ms */
-#define BYTES_IN_FLIGHT_MAX ((uint64_t)64 << 20)
-#define PROBE_BYTES_MAX ((uint64_t)1 << 20)
-#define REQUESTS_IN_FLIGHT_MAX ((uint64_t)1 << 20)
 #define INSTALLED_TEXT "UNCERTAIN the node was brought up to date by a snapshot, the request "
 
 /* --- in --------------------------------------------------------------------------------------- */
-
-/* Where the time of a request was over and none was done since, a few are let in to find out
- * whether a majority is back. */
-static bool is_crowded(const struct shard *s)
-{
-    return s->pool.bytes >= (s->stalled ? PROBE_BYTES_MAX : BYTES_IN_FLIGHT_MAX) ||
-           s->pool.requests >= REQUESTS_IN_FLIGHT_MAX;
-}
-
-bool shard_has_room(const struct shard *s)
-{
-    return !is_crowded(s) && !cache_is_pressed(s->cache);
-}
-
-enum shard_room shard_room(const struct shard *s)
-{
-    if (cache_is_pressed(s->cache) && s->pressed_us != NEVER &&
-        s->now_us >= s->pressed_us + s->o.quorum_wait_ms * 1000)
-        return ROOM_NO_FLUSH;
-    if (backlog_refuses_writes(s))
-        return ROOM_BEHIND;
-    if (shard_has_room(s))
-        return ROOM_NOW;
-    return s->stalled && is_crowded(s) ? ROOM_NO_QUORUM : ROOM_LATER;
-}
-
-static void note_pressure(struct shard *s)
-{
-    if (!cache_is_pressed(s->cache))
-        s->pressed_us = NEVER;
-    else if (s->pressed_us == NEVER)
-        s->pressed_us = s->now_us;
-}
 
 static struct batch *last_unsealed(const struct shard *s)
 {
@@ -137,7 +101,7 @@ struct batch *propose_add(struct shard *s, const struct request *r, struct reply
 
 bool shard_write(struct shard *s, const struct request *request, struct reply_slot *slot)
 {
-    if (!shard_admits(s, slot))
+    if (!is_admitted(slot) && !shard_has_room(s))
         return false;
     propose_add(s, request, slot);
     fetch_for_write(s, request);
@@ -394,7 +358,7 @@ static void note_round(struct shard *s, const struct batch *b)
     const uint64_t round_us = s->now_us - MIN(s->now_us, b->sealed_us);
     s->round_us = s->round_us == 0 ? round_us : (3 * s->round_us + round_us) / 4;
     /* Alone a batch costs one sync: not worth more than the clients' next requests side by side. */
-    linger_begin(&s->linger, b, first_unsealed(s), s->now_us, s->is_alone ? 1 : 2);
+    linger_begin(&s->linger, b, first_unsealed(s), s->now_us, s->voters == 1 ? 1 : 2);
     s->reads_then[0] = s->reads_then[1];
     s->reads_then[1] = s->reads;
 }
@@ -545,7 +509,6 @@ static void give_up(struct shard *s)
 
 void propose_timeouts(struct shard *s)
 {
-    note_pressure(s);
     withdraw(s);
     give_up(s);
 }
@@ -577,7 +540,7 @@ void propose_free_all(struct shard *s)
 {
     struct batch *b;
     while ((b = first_unsealed(s)) != NULL || (b = first_sealed(s)) != NULL) {
-        batch_free(&s->pool, b->due);
+        batch_free(&s->read_pool, b->due);
         b->due = NULL;
         batch_free(&s->pool, b);
     }

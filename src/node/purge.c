@@ -73,7 +73,9 @@ void purge_turn(struct shard *s)
 {
     struct purge *p = &s->purge;
     const size_t owed = owed_since(s, p->written);
-    if (!s->purging || (s->now_us < p->next_us && owed < ROWS_MAX) || cache_is_pressed(s->cache))
+    if (!s->purging || cache_is_full(s->cache))
+        return;
+    if (owed < ROWS_MAX && (s->now_us < p->next_us || cache_is_pressed(s->cache)))
         return;
     if (!graveyard_has_stored(s->keyspace))
         p->written_at_survey = p->written;

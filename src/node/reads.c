@@ -38,14 +38,14 @@ static struct batch *first_of(const struct queue *q)
 
 bool shard_read(struct shard *s, const struct request *request, struct reply_slot *slot, bool stale)
 {
-    if (!shard_admits(s, slot))
+    if (!is_admitted(slot) && !shard_has_read_room(s))
         return false;
     struct batch **open = stale ? &s->read_stale : &s->read_open;
     if (*open == NULL)
-        *open = batch_new(&s->pool);
+        *open = batch_new(&s->read_pool);
     const struct record record = {
         .slot = slot, .since_us = s->o.clock.boot_us(s->o.clock.context)};
-    batch_add(&s->pool, *open, request, &record);
+    batch_add(&s->read_pool, *open, request, &record);
     return true;
 }
 
@@ -140,7 +140,7 @@ void reads_answer(struct shard *s, const struct shard_mail *mail)
     if (mail->ok) {
         s->read_round = NULL;
         linger_begin(&s->read_linger, b, s->read_open, s->now_us,
-                     s->is_alone ? 0 : 2);
+                     s->voters == 1 ? 0 : 2);
         s->read_linger.count = MIN(s->read_linger.count, ENOUGH_READS);
         make_ready(s, b, mail->index, mail->clock_ms);
     } else if (mail->read_id == b->last_id) {
@@ -190,10 +190,10 @@ static void defer(struct shard *s, struct batch **later, const struct request *r
                   struct record *record)
 {
     if (*later == NULL)
-        *later = batch_new(&s->pool);
+        *later = batch_new(&s->read_pool);
     note_owner(s, record->slot->owner);
     record->since_us = s->now_us; /* it may have waited for the disk, or behind other reads */
-    batch_add(&s->pool, *later, r, record);
+    batch_add(&s->read_pool, *later, r, record);
     record->slot = NULL;
     s->due_waiting++;
 }
@@ -243,7 +243,7 @@ static void wait_for_expiry(struct shard *s, struct batch *later)
     if (b->due == NULL)
         b->due = later;
     else
-        batch_append(&s->pool, b->due, later);
+        batch_append(&s->read_pool, b->due, later);
 }
 
 void reads_entry_applied(struct shard *s, struct batch *b)
@@ -262,7 +262,7 @@ void reads_entry_lost(struct shard *s, struct batch *b)
         shard_refuse(s, batch_record(due, i),
                      "CLUSTERDOWN no majority of the cluster confirmed what the read waits for, "
                      "not executed");
-    batch_free(&s->pool, due);
+    batch_free(&s->read_pool, due);
 }
 
 /* --- running ---------------------------------------------------------------------------------- */
@@ -320,7 +320,7 @@ static void store_source(struct shard *s, const struct request *r)
     const struct request storing = machine_script_store(r, &s->arena);
     struct batch *b = propose_add(s, &storing, NULL);
     if (b->due == NULL)
-        b->due = batch_new(&s->pool);
+        b->due = batch_new(&s->read_pool);
 }
 
 /* Behind an expiry later reads of the connection cannot be held back any more. */
@@ -451,7 +451,7 @@ static bool run_queue(struct shard *s, struct queue *q, enum run_mode mode, stru
             return false;
         }
         note_read(s, b);
-        batch_free(&s->pool, b);
+        batch_free(&s->read_pool, b);
     }
     return true;
 }
@@ -462,7 +462,7 @@ bool reads_run(struct shard *s)
     if (s->read_stale != NULL) {
         if (!run_batch(s, s->read_stale, RUN_STALE, &budget))
             return true;
-        batch_free(&s->pool, s->read_stale);
+        batch_free(&s->read_pool, s->read_stale);
         s->read_stale = NULL;
     }
     if (!run_queue(s, &s->read_again, RUN_AGAIN, &budget))
@@ -530,7 +530,7 @@ static void refuse_late_open(struct shard *s, struct batch **open)
     if (b->late < b->count)
         return;
     *open = NULL;
-    batch_free(&s->pool, b);
+    batch_free(&s->read_pool, b);
 }
 
 void reads_timeouts(struct shard *s)
@@ -594,9 +594,9 @@ void reads_free_all(struct shard *s)
     struct queue_node *node;
     while ((node = queue_pop_front(&s->read_ready)) != NULL ||
            (node = queue_pop_front(&s->read_again)) != NULL)
-        batch_free(&s->pool, container_of(node, struct batch, node));
-    batch_free(&s->pool, s->read_open);
-    batch_free(&s->pool, s->read_round);
-    batch_free(&s->pool, s->read_stale);
+        batch_free(&s->read_pool, container_of(node, struct batch, node));
+    batch_free(&s->read_pool, s->read_open);
+    batch_free(&s->read_pool, s->read_round);
+    batch_free(&s->read_pool, s->read_stale);
     buf_clear(&s->names);
 }

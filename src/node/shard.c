@@ -39,6 +39,7 @@ static struct shard *shard_new(const struct shard_options *options)
     s->now_us = s->o.clock.boot_us(s->o.clock.context);
     arena_init(&s->arena);
     batch_pool_init(&s->pool);
+    batch_pool_init(&s->read_pool);
     queue_init(&s->unsealed);
     queue_init(&s->sealed);
     queue_init(&s->read_ready);
@@ -57,7 +58,7 @@ static struct shard *shard_new(const struct shard_options *options)
     s->eviction_at_us = NEVER;
     s->next_number = 1;
     s->next_read_id = 1;
-    s->pressed_us = NEVER;
+    s->room.pressed_us = NEVER;
     return s;
 }
 
@@ -127,6 +128,7 @@ void shard_close(struct shard *s)
     blocked_free_all(s);
     relay_free_all(s);
     batch_pool_clear(&s->pool);
+    batch_pool_clear(&s->read_pool);
     evictor_free(s->evictor);
     machine_free(s->machine);
     keyspace_close(s->keyspace);
@@ -192,7 +194,7 @@ static void take_status(struct shard *s, const struct shard_mail *mail)
     s->space = mail->space;
     s->space_own = mail->space_own;
     s->service = mail->service;
-    s->is_alone = mail->voters == 1;
+    s->voters = mail->voters;
     s->paced_us = s->batch_max == 0 ? s->now_us : s->paced_us;
     s->batch_max = mail->batch_max;
     s->backlog.majority = mail->index;
@@ -405,6 +407,7 @@ uint64_t shard_turn(struct shard *s)
     shrink_turn(s);
     read_ahead_of_warming(s);
     cache_turn(s->cache);
+    room_turn(s);
     if (has_read || s->applied_index != applied_before)
         note_slow_commands(s, s->applied_index != applied_before);
     arena_reset(&s->arena);
@@ -413,7 +416,7 @@ uint64_t shard_turn(struct shard *s)
 
 bool shard_is_awaited(const struct shard *s)
 {
-    return s->pool.requests > 0 || !queue_is_empty(&s->blocked) || s->listens ||
+    return requests_in_flight(s) > 0 || !queue_is_empty(&s->blocked) || s->listens ||
            s->relay.held_count > 0 ||
            s->flush_to > s->durable_index || s->install.step != INSTALL_NONE || !s->ready;
 }
@@ -433,7 +436,7 @@ void shard_status(const struct shard *s, struct shard_status *status)
         .role = s->role,
         .space = s->space,
         .space_own = s->space_own,
-        .is_alone = s->is_alone,
+        .is_alone = s->voters == 1,
         .is_behind = s->backlog.is_behind,
         .is_relay_jammed = s->relay.is_jammed,
         .service = s->service,
@@ -441,8 +444,8 @@ void shard_status(const struct shard *s, struct shard_status *status)
         .ready = s->ready,
         .ended_in = s->ended_in,
         .room = shard_room(s),
-        .requests_in_flight = s->pool.requests,
-        .bytes_in_flight = s->pool.bytes,
+        .requests_in_flight = requests_in_flight(s),
+        .bytes_in_flight = s->pool.bytes + s->read_pool.bytes,
         .batches = s->batches,
         .batched_requests = s->batched_requests,
         .resumptions = s->resumptions,

@@ -27,7 +27,7 @@ struct reply_slot {
     void *record;      /* the shard's; NULL when not in flight */
     const void *owner; /* the connection, only compared: its reads are answered in their order also
                           when one has to wait for an expiry (§3.10). NULL: nobody's, no order */
-    bool is_admitted;  /* shard_has_room() held earlier in this iteration: it is not asked again */
+    bool is_admitted;  /* it is taken without asking for room: the caller bounds such requests */
     /* The host sets these two in reply_begin at the latest. */
     bool is_tracked;    /* its reply must leave before its keys change: CLIENT TRACKING */
     bool is_followed;   /* its connection has a later request in flight */
@@ -124,7 +124,8 @@ void shard_write_own(struct shard *s, const struct request *request);
  * stale: of the local state. */
 bool shard_read(struct shard *s, const struct request *request, struct reply_slot *slot,
                 bool stale);
-bool shard_has_room(const struct shard *s);
+bool shard_has_room(const struct shard *s);      /* for shard_write() */
+bool shard_has_read_room(const struct shard *s); /* for shard_read() */
 /* Which batch shard_read() adds to: what is asked of the leader for one of its reads, and has come
  * before the number changes, holds for all. Never 0. */
 uint64_t shard_read_batch(const struct shard *s);
@@ -141,7 +142,7 @@ bool shard_is_fetching(const struct shard *s);
  * waiting for it: requests are to be refused, which were not executed then. */
 enum shard_room {
     ROOM_NOW,
-    ROOM_LATER,     /* soon, as far as anybody knows: clients are not read meanwhile */
+    ROOM_LATER,     /* soon, as far as anybody knows: writers are not read meanwhile */
     ROOM_NO_QUORUM, /* nothing of what is in flight gets done */
     ROOM_NO_FLUSH,  /* the cache is full of changes, and the disk does not take them */
     ROOM_BEHIND,    /* the node is behind, and would not come to a write in time (backlog.c) */

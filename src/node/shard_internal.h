@@ -119,6 +119,13 @@ struct shrink {
     uint32_t steps_left;
 };
 
+/* Room in the cache for this node's writers (room.c). */
+struct room {
+    int64_t limit;       /* unflushed bytes above which it was pressed, in the last turn */
+    int64_t share;       /* bytes that they may add though it is; negative: they took more */
+    uint64_t pressed_us; /* since when it is, and no flush gets on; NEVER: it is not */
+};
+
 /* What a majority has applied, and this node has not (backlog.c). */
 struct backlog {
     uint64_t majority; /* as MAIL_STATUS said */
@@ -145,7 +152,7 @@ struct shard {
     struct machine *machine;
     struct machine_host machine_host;
     struct arena arena; /* of one turn */
-    struct batch_pool pool;
+    struct batch_pool pool, read_pool; /* the first: of batches for the log */
     uint64_t now_us;
     uint64_t applied_index, applied_term;
 
@@ -153,7 +160,8 @@ struct shard {
     uint64_t leader, status_term, term; /* term: the newest known, also by applied entries */
     uint8_t role;
     uint8_t space, space_own, service;
-    bool contacted, ready, is_alone; /* the last: the only voter */
+    uint32_t voters;
+    bool contacted, ready;
     uint64_t contact_index, contact_retry_us;
     /* propose.c */
     struct queue unsealed; /* struct batch; the last one may be open */
@@ -167,7 +175,6 @@ struct shard {
     uint64_t slow_turns;    /* while a batch waits and no entry is applied */
     uint64_t batch_max, paced_us; /* pace.h; since when there is such a limit */
     uint64_t own_apply_us;        /* of our last batch */
-    uint64_t pressed_us;   /* since when the cache is full of changes; NEVER: it is not */
     bool stalled;          /* a request's time was over, and none was done since */
     uint64_t round_us;     /* from seal to apply, smoothed */
     struct linger linger, read_linger;
@@ -227,6 +234,7 @@ struct shard {
     bool flush_wanted, durable_due, purging;
     uint64_t flushes, last_flush_ms, installs, state_bytes; /* the last: on the disk */
 
+    struct room room;
     struct backlog backlog;
     struct purge purge;
     struct shrink shrink;
@@ -246,9 +254,14 @@ struct shard {
     uint64_t batches, batched_requests, reads, read_rounds, duplicates, expiries, later_boot;
 };
 
-static inline bool shard_admits(const struct shard *s, const struct reply_slot *slot)
+static inline bool is_admitted(const struct reply_slot *slot)
 {
-    return (slot != NULL && slot->is_admitted) || shard_has_room(s);
+    return slot != NULL && slot->is_admitted;
+}
+
+static inline uint64_t requests_in_flight(const struct shard *s)
+{
+    return s->pool.requests + s->read_pool.requests;
 }
 
 #define NEVER UINT64_MAX
@@ -300,6 +313,11 @@ bool apply_is_due(const struct shard *s);
 void apply_free_all(struct shard *s);
 void apply_mark_open(struct shard *s);
 void apply_mark_close(struct shard *s); /* nothing is in hand, and the node is ready or ends */
+
+/* --- room.c ----------------------------------------------------------------------------------- */
+
+void room_turn(struct shard *s);
+void room_charge(struct shard *s, size_t unflushed_before); /* a batch of ours was applied */
 
 /* --- backlog.c -------------------------------------------------------------------------------- */
 

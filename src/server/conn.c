@@ -106,6 +106,7 @@ void conn_close(struct conn *c, const char *why)
     if (c->has_output)
         queue_remove(&c->out_node);
     c->is_ready = c->has_output = false;
+    lines_leave(c);
     queue_remove(&c->node);
     queue_push_back(&c->server->dead, &c->node);
     c->server->conn_count--;
@@ -461,6 +462,12 @@ static bool conn_turn(struct conn *c)
     return more;
 }
 
+static void serve(struct conn *c)
+{
+    if (c == c->server->busy.caller || conn_turn(c))
+        conn_make_ready(c);
+}
+
 bool conns_turn(struct server *s)
 {
     struct queue now;
@@ -468,17 +475,17 @@ bool conns_turn(struct server *s)
     io_threads_take(s->io);
     while (!queue_is_empty(&s->ready))
         queue_push_back(&now, queue_pop_front(&s->ready));
-    bool any = false;
+    for (struct conn *c; (c = lines_next(s)) != NULL;) {
+        lines_leave(c);
+        serve(c);
+    }
     struct queue_node *node;
     while ((node = queue_pop_front(&now)) != NULL) {
         struct conn *c = container_of(node, struct conn, ready_node);
         c->is_ready = false;
-        if (c == s->busy.caller || conn_turn(c)) {
-            conn_make_ready(c);
-            any = true;
-        }
+        serve(c);
     }
-    return any || !queue_is_empty(&s->ready);
+    return !queue_is_empty(&s->ready);
 }
 
 void conns_resume(struct server *s)

@@ -84,6 +84,8 @@ struct conn {
     struct queue_node node;       /* all connections */
     struct queue_node ready_node; /* those with something to do in this turn */
     struct queue_node out_node;   /* those with something to send */
+    struct queue_node line_node;  /* those that wait for room (lines.h), */
+    struct queue *line;           /* in this one; NULL: in none */
     struct queue_node intake_node; /* those with much unparsed (intake.h) */
     size_t intake_bytes;          /* as counted there */
     size_t unsent_bytes;          /* out's memory, as counted in outlet.h */
@@ -169,7 +171,7 @@ void conns_flush(struct server *s);
 void conns_reap(struct server *s);
 /* Ten times a second: idle ones, limits that last, memory. */
 void conns_cron(struct server *s);
-/* A pause ended, or room came: all that wait may go on. */
+/* All that wait try again, as when a pause has ended. */
 void conns_resume(struct server *s);
 
 /* --- conn_output.c ---------------------------------------------------------------------------- */

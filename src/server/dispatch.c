@@ -144,9 +144,9 @@ static const struct bytes *keep_args(struct incoming *in)
     return args;
 }
 
-enum dispatch dispatch_no_room(struct incoming *in)
+enum dispatch dispatch_no_room(struct incoming *in, enum line line)
 {
-    in->conn->server->is_full = true;
+    lines_join(in->conn, line);
     return DISPATCH_LATER;
 }
 
@@ -157,7 +157,7 @@ enum dispatch dispatch_route(struct incoming *in, const struct request *request,
     if (route(slot, request))
         return DISPATCH_TAKEN;
     slot_pop(slot);
-    return dispatch_no_room(in);
+    return dispatch_no_room(in, route == route_read ? LINE_OF_READERS : LINE_OF_WRITERS);
 }
 
 /* false: not yet; the connection is made ready when the request may come again. */
@@ -180,8 +180,8 @@ static enum dispatch dispatch_read(struct incoming *in, struct request *request)
     if (c->writes_in_flight > 0) /* it must see them: it rides behind them, and behind reads that
                                     follow a script there (§3.4 step 2) */
         return dispatch_write(in, request);
-    if (!shard_has_room(s->shard))
-        return dispatch_no_room(in);
+    if (!shard_has_read_room(s->shard))
+        return dispatch_no_room(in, LINE_OF_READERS);
     CHECK(s->hold_count < HOLDS_MAX);
     request->args = keep_args(in);
     struct slot *slot = new_slot(in);
@@ -197,6 +197,8 @@ enum dispatch dispatch_write(struct incoming *in, const struct request *request)
         return DISPATCH_LATER;
     if (!is_prepared(in, request))
         return DISPATCH_LATER;
+    if (c->server->hold_count > 0 && !shard_has_room(c->server->shard))
+        return dispatch_no_room(in, LINE_OF_WRITERS); /* they go as reads */
     release_holds(c, route_write);
     return dispatch_route(in, request, route_write);
 }
@@ -486,6 +488,8 @@ static enum dispatch dispatch_script(struct incoming *in)
         machine_script_shorten(m, &request, &s->arena);
         return dispatch_write(in, &request);
     }
+    if (!shard_has_room(s->shard)) /* it is not asked when it moves */
+        return dispatch_no_room(in, LINE_OF_WRITERS);
     return dispatch_route(in, &request, route_read);
 }
 
@@ -607,7 +611,7 @@ static enum dispatch dispatch_follower(struct incoming *in)
     if (route_write(slot, &request))
         return DISPATCH_TAKEN;
     slot_pop(slot);
-    return dispatch_no_room(in);
+    return dispatch_no_room(in, LINE_OF_WRITERS);
 }
 
 enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)

@@ -32,7 +32,7 @@ enum dispatch dispatch_now(struct incoming *in);
 /* What changed the session. */
 enum dispatch dispatch_ok(struct incoming *in, const char *text);
 
-enum dispatch dispatch_no_room(struct incoming *in);
+enum dispatch dispatch_no_room(struct incoming *in, enum line line);
 
 enum dispatch dispatch_route(struct incoming *in, const struct request *request,
                              route_function *route);

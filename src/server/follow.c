@@ -170,7 +170,7 @@ static void propose(struct server *s, struct exec *x, const struct bytes *args, 
 {
     const struct request request = {
         .kind = REQ_FOLLOW, .user = ACL_NODE_USER, .args = args, .arg_count = count};
-    if (!route_write(s->running, &request))
+    if (!route_control(s->running, &request))
         reply_error(x, "CLUSTERDOWN too much is in flight, not executed");
 }
 

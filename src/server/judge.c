@@ -47,7 +47,7 @@ static enum judged judge(struct conn *c, bool is_patient)
     if (confirm_ask(s, &c->confirm))
         c->judged = JUDGED_ASKED;
     else
-        s->is_full = true;
+        lines_join(c, LINE_OF_READERS);
     return JUDGED_ASKED;
 }
 

@@ -367,7 +367,7 @@ static void unblock_by_log(struct server *s, struct exec *x, uint64_t id, enum c
     CHECK(s->running != NULL);
     if (s->shard == NULL || !s->is_ready)
         reply_int64(x, 0);
-    else if (!route_write(s->running, &request))
+    else if (!route_control(s->running, &request))
         reply_error(x, "CLUSTERDOWN too much is in flight, not executed");
 }
 

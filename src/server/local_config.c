@@ -310,7 +310,7 @@ void config_set(struct server *s, struct conn *c, struct exec *x)
     const struct request request = {.kind = REQ_SETTING, .args = args, .arg_count = count};
     CHECK(s->running != NULL);
     s->running->kind = SLOT_SETTING;
-    if (!route_write(s->running, &request)) {
+    if (!route_control(s->running, &request)) {
         s->running->kind = SLOT_COMMAND;
         reply_error(x, "CLUSTERDOWN too much is in flight, not executed");
     }

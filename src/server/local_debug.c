@@ -70,7 +70,7 @@ static void debug_set(struct server *s, struct exec *x, struct bytes setting, co
     const struct request request = {.kind = REQ_SETTING, .args = args, .arg_count = 2};
     if (local_refuse_in_exec(x))
         return;
-    if (s->shard == NULL || !route_write(s->running, &request))
+    if (s->shard == NULL || !route_control(s->running, &request))
         reply_error(x, "CLUSTERDOWN too much is in flight, not executed");
 }
 

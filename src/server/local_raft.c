@@ -98,7 +98,7 @@ void raft_clock(struct server *s, struct conn *c, struct exec *x)
     const struct bytes none = BYTES_NONE;
     const struct request request = {.kind = REQ_CLOCK, .args = &none, .arg_count = 1};
     CHECK(s->running != NULL);
-    if (!route_write(s->running, &request))
+    if (!route_control(s->running, &request))
         reply_error(x, "CLUSTERDOWN too much is in flight, not executed");
 }
 

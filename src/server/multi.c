@@ -126,7 +126,7 @@ static enum dispatch dispatch_watch(struct incoming *in)
     slot->kind = SLOT_WATCH;
     if (!route_watch(slot, in->parsed, in->arg_count)) {
         slot_pop(slot);
-        return dispatch_no_room(in);
+        return dispatch_no_room(in, LINE_OF_READERS);
     }
     return dispatch_alone(in, DISPATCH_TAKEN);
 }

@@ -9,6 +9,7 @@
 #include "server/feed.h"
 #include "server/local.h"
 #include "server/pending.h"
+#include "server/refusal.h"
 #include "server/script_trail.h"
 #include "server/steps.h"
 
@@ -22,6 +23,12 @@ bool route_write(struct slot *slot, const struct request *request)
     slot->flight = FLIGHT_WRITE;
     c->writes_in_flight++;
     return true;
+}
+
+bool route_control(struct slot *slot, const struct request *request)
+{
+    slot->shard.is_admitted = refusal_room(slot->conn->server) == NULL;
+    return route_write(slot, request);
 }
 
 bool route_read(struct slot *slot, const struct request *request)

@@ -10,6 +10,10 @@
 bool route_write(struct slot *slot, const struct request *request);
 bool route_read(struct slot *slot, const struct request *request);
 
+/* The small write of a command that is alone on its connection and cannot wait, as CONFIG SET. It
+ * goes past the writers that do; false only if no room is to come. */
+bool route_control(struct slot *slot, const struct request *request);
+
 /* A read of nothing: when it is answered without an error, all that was acknowledged before is
  * applied here. */
 bool route_confirm(struct slot *slot);

@@ -26,6 +26,7 @@
 #include "server/node.h"
 #include "server/pause.h"
 #include "server/pending.h"
+#include "server/refusal.h"
 #include "server/tls_reload.h"
 
 #define CRON_US 100000
@@ -250,12 +251,6 @@ static void look_at_flushes(struct server *s, const struct shard_status *before)
         s->changes.cut = s->changes.all;
 }
 
-static void resume_for_room(struct server *s)
-{
-    s->is_full = false;
-    conns_resume(s);
-}
-
 static void look_at_shard(struct server *s)
 {
     struct shard_status *status = &s->status;
@@ -281,8 +276,8 @@ static void look_at_shard(struct server *s)
         tell_differences(s);
         conns_resume(s);
     }
-    if (s->is_full && status->room != ROOM_LATER)
-        resume_for_room(s);
+    if (status->room != before.room && refusal_room(s) != NULL)
+        conns_resume(s); /* who waits for room is refused, too */
     if (before.is_relay_jammed && !status->is_relay_jammed)
         conns_resume(s);
 }
@@ -339,8 +334,6 @@ uint64_t server_turn(struct server *s)
         s->shard = node_shard(s->node);
     if (s->guest.turn != NULL)
         s->guest.turn(s, s->guest.context);
-    if (s->is_full && s->shard != NULL && shard_has_room(s->shard))
-        resume_for_room(s); /* a flush has made it, and apply may take it again in this turn */
     intake_turn(s);
     bool busy = conns_turn(s);
     listener_turn(s->listener);
@@ -356,7 +349,7 @@ uint64_t server_turn(struct server *s)
     due_us = MIN(due_us, pending_turn(s));
     due_us = MIN(due_us, client_questions_turn(s));
     due_us = MIN(due_us, pause_due_us(s));
-    if (!queue_is_empty(&s->ready)) { /* replies have made room for what was waiting */
+    if (!queue_is_empty(&s->ready) || lines_next(s) != NULL) { /* the shard has made room */
         conns_turn(s);
         busy = true; /* what came of it is the shard's next turn */
     }

@@ -27,6 +27,7 @@
 #include "server/hot_keys.h"
 #include "server/http_book.h"
 #include "server/intake.h"
+#include "server/lines.h"
 #include "server/key_changes.h"
 #include "server/latency.h"
 #include "server/migrate.h"
@@ -112,6 +113,7 @@ struct server {
     char shared_id[41];          /* server_shared_id(), as of the last cron */
 
     struct queue conns, ready, outgoing, dead;
+    struct queue lines[LINE_COUNT];
     struct intake intake;
     uint64_t unsent_bytes;       /* memory of all connections' replies (outlet.h) */
     struct conn *conns_by_id[CONNS_BY_ID];
@@ -172,7 +174,6 @@ struct server {
 
     enum pause pause;
     uint64_t pause_until_ms;
-    bool is_full;                /* somebody found no room in the shard */
     bool is_ready;               /* serves data; else -LOADING */
     bool initial_sent;           /* the file's replicated settings were proposed */
     bool wants_restart; /* once it has run: start the process anew */

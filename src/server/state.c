@@ -16,6 +16,8 @@ void server_init(struct server *s)
     queue_init(&s->conns);
     queue_init(&s->ready);
     queue_init(&s->outgoing);
+    for (int line = 0; line < LINE_COUNT; line++)
+        queue_init(&s->lines[line]);
     intake_init(&s->intake);
     queue_init(&s->dead);
     queue_init(&s->pendings);

@@ -1,11 +1,13 @@
 """overload_tests.py -- clients ask for more than healthy nodes can do at once: they wait, and get no errors."""
 import contextlib
 import os
+import select
+import threading
 from concurrent.futures import ThreadPoolExecutor, wait
 
 from avow import Client, Cluster, ReplyError, encode, patience
 from cold_tests import pipeline
-from shim import DELAY, WRITE, BadDisk
+from shim import DELAY, HANG, WRITE, BadDisk
 
 
 def copies_that_fit_alone_fit_in_a_pipeline():
@@ -71,5 +73,53 @@ def a_flush_that_is_slow_costs_time_and_no_error():
         cluster.check_logs()
 
 
+def writers_that_find_no_room_take_turns():
+    """Together they bring several times what may be in flight."""
+    def write(number):
+        count = 0
+        start.wait()
+        while not end.is_set():
+            assert clients[number].call("SET", "key", value) == b"OK"
+            count += 1
+            if count == 8:
+                end.set()
+        return count
+
+    writers, value = 100, os.urandom(1000000)
+    start, end = threading.Barrier(writers), threading.Event()
+    with Cluster(1, namespaces=False) as cluster, ThreadPoolExecutor(writers) as pool:
+        node = cluster.nodes[0]
+        disk = BadDisk(node)
+        cluster.form()
+        disk.set(DELAY, WRITE, "log", 2)
+        clients = [Client(node.address, patience(60)) for _ in range(writers)]
+        counts = list(pool.map(write, range(writers)))
+        assert min(counts) >= 3, counts
+
+
+def reads_and_settings_go_on_while_writers_wait_for_a_flush():
+    with Cluster(1, namespaces=False, options=["--cache-size", "16mb", "--quorum-wait-ms", "60000"]) as cluster:
+        node = cluster.nodes[0]
+        disk = BadDisk(node)
+        cluster.form()
+        writer, other = Client(node.address, patience(60)), Client(node.address, patience(20))
+        disk.set(HANG, WRITE, "state")
+        for count in range(160):
+            writer.send("SET", count, bytes(100000))
+            if count > 80 and not select.select([writer.socket], [], [], 2)[0]:
+                break
+            assert writer.receive() == b"OK"
+        else:
+            raise AssertionError("the cache took more than its size")
+        assert other.call("CONFIG", "SET", "maxmemory", "1gb") == b"OK"
+        assert other.call("CONFIG", "GET", "maxmemory") == [b"maxmemory", b"1073741824"]
+        assert other.call("WATCH", count - 1) == b"OK"
+        assert other.call("STRLEN", count - 1) == 100000
+        disk.heal()
+        assert writer.receive() == b"OK"
+        cluster.check_logs()
+
+
 TESTS = [copies_that_fit_alone_fit_in_a_pipeline, scripts_and_transactions_that_fit_alone_run_once_and_in_order,
-         a_flush_that_is_slow_costs_time_and_no_error]
+         a_flush_that_is_slow_costs_time_and_no_error, writers_that_find_no_room_take_turns,
+         reads_and_settings_go_on_while_writers_wait_for_a_flush]

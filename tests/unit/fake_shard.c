@@ -185,6 +185,11 @@ bool shard_has_room(const struct shard *s)
     return fake.room > 0;
 }
 
+bool shard_has_read_room(const struct shard *s)
+{
+    return shard_has_room(s);
+}
+
 void shard_forget(struct shard *s, struct reply_slot *slot)
 {
     (void)s;

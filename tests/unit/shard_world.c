@@ -411,6 +411,20 @@ void sw_append(struct sw_world *w, uint32_t max)
     memmove(w->batches, w->batches + count, w->batch_count * sizeof(*w->batches));
 }
 
+void sw_append_other(struct sw_world *w, const char *text)
+{
+    struct bytes args[32];
+    const struct request request = sw_words(text, 0, args);
+    const struct entry_head head = {.format = ENTRY_FORMAT, .count = 1, .origin = SW_OTHER,
+                                    .boot = 1, .batch = w->log_count + 1, .clock_ms = w->wall_ms};
+    struct buf encoded = {0}, payload = {0};
+    request_encode(&encoded, &request);
+    entry_encode(&payload, &head, buf_bytes(&encoded));
+    log_push(w, block_new(buf_bytes(&payload)), RAFT_DATA);
+    buf_clear(&encoded);
+    buf_clear(&payload);
+}
+
 void sw_raise_level(struct sw_world *w, uint32_t level)
 {
     uint8_t payload[5] = {2};

@@ -93,6 +93,7 @@ void sw_elect(struct sw_world *w, uint64_t leader);
 void sw_raise_level(struct sw_world *w, uint32_t level); /* a CONFIG entry, not committed yet */
 void sw_receive(struct sw_world *w, uint32_t max);       /* the shard's mails */
 void sw_append(struct sw_world *w, uint32_t max);        /* batches into the log */
+void sw_append_other(struct sw_world *w, const char *text); /* a write of SW_OTHER */
 void sw_commit(struct sw_world *w, uint64_t index);      /* as far as Raft allows */
 void sw_mail(struct sw_world *w, uint32_t max);          /* status, committed entries */
 void sw_mail_again(struct sw_world *w, uint64_t index);  /* copies, from index on */

@@ -182,8 +182,6 @@ static void no_room_loses_and_doubles_nothing(void **state)
     send_bytes(w, buf_bytes(&text));
     for (size_t round = 0; round < 2000; round++) {
         fake.room += round % 3;
-        w->server->is_full = false;
-        conns_resume(w->server);
         turn(w);
         for (size_t n = 0; n < fake.count; n++)
             if (!fake.calls[n].is_answered && (n + round) % 2 == 0)
@@ -198,6 +196,31 @@ static void no_room_loses_and_doubles_nothing(void **state)
     assert_string_equal(received(w), (const char *)buf_data(&want));
     buf_clear(&text);
     buf_clear(&want);
+}
+
+/* Not by the age of their connections; one that is closed leaves the line. */
+static void who_waits_for_room_gets_it_in_turn(void **state)
+{
+    struct world *w = *state;
+    int second, closed;
+    connect_one(w->server, &second);
+    struct conn *gone = connect_one(w->server, &closed);
+    fake.room = 0;
+    assert_int_equal(send(second, "DEL b\r\nDEL b\r\n", 14, 0), 14);
+    turn(w);
+    assert_int_equal(send(closed, "DEL c\r\n", 7, 0), 7);
+    turn(w);
+    send_text(w, "DEL a\r\nDEL a\r\n");
+    conn_close(gone, "test");
+    for (size_t n = 0; n < 4; n++) {
+        conns_resume(w->server); /* a try in vain keeps the place */
+        turn(w);
+        fake.room = 1;
+        turn(w);
+        check_call(n, WRITE, n % 2 == 0 ? "DEL b " : "DEL a ");
+    }
+    close(second);
+    close(closed);
 }
 
 static void requests_in_flight_are_bounded(void **state)
@@ -989,6 +1012,7 @@ int main(void)
         TEST(config_get_confirms_when_a_replicated_setting_is_wanted),
         TEST(connections_do_not_wait_for_each_other),
         TEST(no_room_loses_and_doubles_nothing),
+        TEST(who_waits_for_room_gets_it_in_turn),
         TEST(requests_in_flight_are_bounded),
         TEST(a_request_may_come_byte_by_byte),
         TEST(malformed_bytes_end_the_connection_behind_what_came_before),

@@ -741,7 +741,7 @@ static void a_snapshot_of_what_is_applied_already_is_not_installed(void **state)
     sw_clear(&w);
 }
 
-static void apply_waits_while_the_cache_is_pressed(void **state)
+static void writers_wait_while_the_cache_is_pressed(void **state)
 {
     (void)state;
     struct sw_world w;
@@ -908,7 +908,7 @@ int main(void)
         cmocka_unit_test(a_flush_and_a_crash_lose_nothing),
         cmocka_unit_test(a_snapshot_of_what_is_applied_already_is_not_installed),
         cmocka_unit_test(a_node_is_ready_when_it_has_what_it_missed),
-        cmocka_unit_test(apply_waits_while_the_cache_is_pressed),
+        cmocka_unit_test(writers_wait_while_the_cache_is_pressed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
