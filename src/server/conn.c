@@ -542,6 +542,12 @@ static void evict_clients(struct server *s)
     }
 }
 
+/* The server does not take its request yet, and not for replies that the client leaves unread. */
+static bool is_held(const struct conn *c)
+{
+    return conn_may_take_requests(c) && (c->waits || !intake_may_read(c));
+}
+
 void conns_cron(struct server *s)
 {
     evict_clients(s);
@@ -552,10 +558,12 @@ void conns_cron(struct server *s)
     for (; node != NULL; node = next) {
         next = queue_next(&s->conns, node);
         struct conn *c = container_of(node, struct conn, node);
+        if (idle_max_ms > 0 && is_held(c))
+            c->active_ms = s->now_ms;
         const uint64_t idle_ms = s->now_ms > c->active_ms ? s->now_ms - c->active_ms : 0;
         const bool is_own = c->is_follower || c->is_mover; /* they wait for other servers */
         if (idle_max_ms > 0 && idle_ms > idle_max_ms && c->slot_count == 0 && !c->is_monitor &&
-            !is_own && !pubsub_is_subscriber(c) && c->preparing != PREPARING_WAITS) {
+            !is_own && !pubsub_is_subscriber(c)) {
             s->stats.idle_closes++;
             conn_close(c, "idle");
             continue;

@@ -152,6 +152,38 @@ static void the_end_of_a_blocked_client_is_noticed(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void let_timeout_pass(struct world *w)
+{
+    w->server->config.timeout = 1;
+    w->server->now_ms += 2000;
+    conns_cron(w->server);
+}
+
+static void who_waits_for_room_is_not_idle(void **state)
+{
+    struct world *w = *state;
+    fake.room = 0;
+    send_text(w, "SET a 1\r\nSET half");
+    let_timeout_pass(w);
+    assert_string_equal(received(w), "");
+    fake.room = 1;
+    turn(w);
+    fake_answer(w->server, 0, "+OK\r\n");
+    assert_string_equal(received(w), "+OK\r\n");
+    let_timeout_pass(w);
+    assert_string_equal(received(w), "<end>");
+}
+
+static void who_is_paused_is_not_idle(void **state)
+{
+    struct world *w = *state;
+    w->server->pause = PAUSE_ALL;
+    send_text(w, "GET a\r\n");
+    assert_int_equal(fake.count, 0);
+    let_timeout_pass(w);
+    assert_string_equal(received(w), "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -163,6 +195,8 @@ int main(void)
         TEST(a_subscriber_that_sends_nothing_more_is_let_go),
         TEST(a_reset_behind_the_end_is_noticed),
         TEST(the_end_of_a_blocked_client_is_noticed),
+        TEST(who_waits_for_room_is_not_idle),
+        TEST(who_is_paused_is_not_idle),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
