@@ -369,6 +369,7 @@ uint64_t shard_turn(struct shard *s)
     take_mails(s);
     reads_contact(s);
     relay_deliver(s);
+    room_turn(s); /* before apply takes what a flush has made */
     propose_timeouts(s);
     reads_timeouts(s);
     expiry_turn(s);
@@ -407,7 +408,6 @@ uint64_t shard_turn(struct shard *s)
     shrink_turn(s);
     read_ahead_of_warming(s);
     cache_turn(s->cache);
-    room_turn(s);
     if (has_read || s->applied_index != applied_before)
         note_slow_commands(s, s->applied_index != applied_before);
     arena_reset(&s->arena);

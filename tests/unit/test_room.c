@@ -170,6 +170,23 @@ static void no_more_is_under_way_than_the_cache_has_room_for(void **state)
     sw_clear(&w);
 }
 
+static void a_cache_that_fills_again_after_each_flush_is_no_bad_disk(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    sw_init(&w, 0, 64);
+    sw_lead(&w);
+    for (int second = 0; second < 10; second++) {
+        add_value(&w, SW_OTHER);
+        add_value(&w, SW_OTHER);
+        assert_int_equal(room_of(&w), ROOM_LATER);
+        w.now_us += 1000000;
+        while (w.job != NULL)
+            sw_work(&w);
+    }
+    sw_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -178,6 +195,7 @@ int main(void)
         cmocka_unit_test(reads_and_apply_go_on_while_writers_wait_for_the_flush),
         cmocka_unit_test(writers_get_a_share_while_others_keep_the_cache_pressed),
         cmocka_unit_test(no_more_is_under_way_than_the_cache_has_room_for),
+        cmocka_unit_test(a_cache_that_fills_again_after_each_flush_is_no_bad_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
