@@ -198,7 +198,7 @@ enum dispatch dispatch_write(struct incoming *in, const struct request *request)
     if (!is_prepared(in, request))
         return DISPATCH_LATER;
     if (c->server->hold_count > 0 && !shard_has_room(c->server->shard))
-        return dispatch_no_room(in, LINE_OF_WRITERS); /* they go as reads */
+        return dispatch_no_room(in, LINE_OF_WRITERS); /* the held reads do not ride then */
     release_holds(c, route_write);
     return dispatch_route(in, request, route_write);
 }
@@ -488,7 +488,7 @@ static enum dispatch dispatch_script(struct incoming *in)
         machine_script_shorten(m, &request, &s->arena);
         return dispatch_write(in, &request);
     }
-    if (!shard_has_room(s->shard)) /* it is not asked when it moves */
+    if (!shard_has_room(s->shard)) /* a script that moves to the log does not ask for room */
         return dispatch_no_room(in, LINE_OF_WRITERS);
     return dispatch_route(in, &request, route_read);
 }

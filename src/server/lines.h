@@ -1,7 +1,8 @@
 /* lines.h -- connections that found no room in the shard go on in the order in which they came.
  *
  * Room is made in the shard's turn, and the lines are served before any other connection, so
- * nobody gets past them. Who uses the room up and has more to send stands at the end again. */
+ * only route_control() gets past them. Who uses the room up and has more to send stands at the end
+ * again. */
 
 #ifndef SERVER_LINES_H
 #define SERVER_LINES_H
