@@ -78,6 +78,16 @@ bool kv_compact_step(struct kv *kv)
     return kv->ops->compact_step == NULL || kv->ops->compact_step(kv);
 }
 
+uint64_t kv_compaction_bytes(struct kv *kv)
+{
+    return kv->ops->compaction_bytes == NULL ? 0 : kv->ops->compaction_bytes(kv);
+}
+
+enum status kv_remove_dead_files(struct kv *kv, struct error *e)
+{
+    return kv->ops->remove_dead_files == NULL ? STATUS_OK : kv->ops->remove_dead_files(kv, e);
+}
+
 uint64_t kv_ingest_delay_us(struct kv *kv, int64_t room)
 {
     return kv->ops->ingest_delay_us == NULL ? 0 : kv->ops->ingest_delay_us(kv, room);

@@ -147,6 +147,11 @@ enum status kv_give_back(struct kv *kv, const struct kv_range *ranges, size_t co
 /* Asks for compactions that move each file one level down; at the last level tombstones go with
  * their rows. Does not wait for them. false: others are still under way, ask again. */
 bool kv_compact_step(struct kv *kv);
+/* What the largest of them would read. 0: all files are at the last level. */
+uint64_t kv_compaction_bytes(struct kv *kv);
+
+/* Frees files that a read still held when their compaction ended; so does each kv_ingest(). */
+enum status kv_remove_dead_files(struct kv *kv, struct error *e) MUST_CHECK;
 
 /* While they are held no compaction begins, asked for or not. A change writes some kilobytes. By
  * the thread that ingests. State DB only. */

@@ -21,6 +21,8 @@ struct kv_ops {
                               bool thoroughly, struct error *e);
     enum status (*ingest)(struct kv *kv, const struct kv_ingest *ingest, struct error *e);
     bool (*compact_step)(struct kv *kv); /* NULL: deleted rows take no space */
+    uint64_t (*compaction_bytes)(struct kv *kv);                                 /* the same */
+    enum status (*remove_dead_files)(struct kv *kv, struct error *e);            /* the same */
     enum status (*hold_compactions)(struct kv *kv, bool holds, struct error *e); /* the same */
     uint64_t (*ingest_delay_us)(struct kv *kv, int64_t room);                    /* the same */
     enum status (*give_back)(struct kv *kv, const struct kv_range *ranges, size_t count,

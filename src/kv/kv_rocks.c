@@ -506,14 +506,19 @@ static enum status write_ranges(struct kv_rocks *k, const struct kv_ingest *inge
     return file_end(k, file, text, e);
 }
 
-/* STATUS_OK and no file when there are no rows. */
+struct written {
+    bool any_rows; /* else there is no file */
+    struct buf first_key, last_key;
+};
+
 static enum status write_rows(struct kv_rocks *k, const struct kv_ingest *ingest, const char *path,
-                              bool *any, struct error *e)
+                              struct written *written, struct error *e)
 {
     struct kv_row row;
-    *any = ingest->next(ingest->context, &row);
-    if (!*any)
+    written->any_rows = ingest->next(ingest->context, &row);
+    if (!written->any_rows)
         return STATUS_OK;
+    buf_set(&written->first_key, row.key);
     char *text = NULL;
     rocksdb_sstfilewriter_t *file = file_begin(k, path, &text);
     for (bool more = true; text == NULL && more; more = ingest->next(ingest->context, &row)) {
@@ -522,8 +527,31 @@ static enum status write_rows(struct kv_rocks *k, const struct kv_ingest *ingest
         else
             rocksdb_sstfilewriter_put(file, rocks_chars(row.key), row.key.size,
                                       rocks_chars(row.value), row.value.size, &text);
+        buf_set(&written->last_key, row.key);
     }
     return file_end(k, file, text, e);
+}
+
+/* A spacer deletes a row that a later file of the same ingest writes, so it changes nothing. But
+ * that file has to stay above it (kv_rocks_levels.c). RocksDB 7 leaves all files of such an ingest
+ * in level 0; another may give each spacer a level. *count: paths that were filled in. */
+static enum status write_spacers(struct kv_rocks *k, const struct written *written,
+                                 char paths[][DISK_PATH_MAX], size_t *count, struct error *e)
+{
+    const struct bytes first = buf_bytes(&written->first_key), last = buf_bytes(&written->last_key);
+    const struct bytes key = first.size < last.size ? first : last;
+    const size_t needed = rocks_spacers_needed(k, first, last);
+    enum status status = STATUS_OK;
+    for (*count = 0; status == STATUS_OK && *count < needed; ++*count) {
+        char name[40], *text = NULL;
+        snprintf(name, sizeof(name), "spacer-%zu.sst", *count);
+        ingest_path(k, name, paths[*count]);
+        rocksdb_sstfilewriter_t *file = file_begin(k, paths[*count], &text);
+        if (text == NULL)
+            rocksdb_sstfilewriter_delete(file, rocks_chars(key), key.size, &text);
+        status = file_end(k, file, text, e);
+    }
+    return status;
 }
 
 /* RocksDB's writer drops its file from the page cache, and the C interface cannot forbid that. But
@@ -548,7 +576,6 @@ static enum status take_in(struct kv_rocks *k, const char *const *files, size_t 
     rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
     rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
     char *text = NULL;
-    rocks_fit_compactions(k);
     rocks_starts_change_begin(&k->starts);
     rocksdb_ingest_external_file(k->db, files, count, options, &text);
     rocks_starts_change_end(&k->starts);
@@ -569,8 +596,9 @@ static void enable_file_deletions(rocksdb_t *db, char **text)
 /* A read that goes on while a compaction ends holds the files that it was made of; RocksDB looks
  * for them again at the end of the next one, which may be hours. It does so here as well, unless
  * a checkpoint is being taken. */
-static enum status remove_dead_files(struct kv_rocks *k, struct error *e)
+static enum status rocks_remove_dead_files(struct kv *kv, struct error *e)
 {
+    struct kv_rocks *k = rocks_of(kv);
     char *text = NULL;
     rocksdb_disable_file_deletions(k->db, &text);
     if (text == NULL)
@@ -583,30 +611,36 @@ static enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, s
     struct kv_rocks *k = rocks_of(kv);
     CHECK(!k->wal);
     CHECK(!k->read_only);
-    char ranges[DISK_PATH_MAX], rows[DISK_PATH_MAX];
+    char ranges[DISK_PATH_MAX], rows[DISK_PATH_MAX], spacers[KV_LEVELS][DISK_PATH_MAX];
     ingest_path(k, "ranges.sst", ranges);
     ingest_path(k, "rows.sst", rows);
 
-    const char *files[2];
+    struct written written = {0};
     size_t count = 0;
-    enum status status = STATUS_OK;
-    if (ingest->range_count > 0) {
-        status = write_ranges(k, ingest, ranges, e);
-        files[count++] = ranges;
-    }
-    bool any_rows = false;
+    enum status status = ingest->range_count > 0 ? write_ranges(k, ingest, ranges, e) : STATUS_OK;
     if (status == STATUS_OK)
-        status = write_rows(k, ingest, rows, &any_rows, e);
-    if (any_rows)
-        files[count++] = rows;
-    if (status == STATUS_OK && any_rows)
+        status = write_rows(k, ingest, rows, &written, e);
+    if (status == STATUS_OK && written.any_rows) {
         read_back(rows);
+        rocks_fit_compactions(k);
+        status = write_spacers(k, &written, spacers, &count, e);
+    }
+    buf_clear(&written.first_key);
+    buf_clear(&written.last_key);
+
+    const char *files[KV_LEVELS + 2];
+    for (size_t i = 0; i < count; i++)
+        files[i] = spacers[i];
+    if (ingest->range_count > 0)
+        files[count++] = ranges;
+    if (written.any_rows)
+        files[count++] = rows;
     if (status == STATUS_OK && count > 0)
         status = take_in(k, files, count, e);
     if (status == STATUS_OK)
         atomic_fetch_add_explicit(&k->successes, 1, memory_order_relaxed);
     if (status == STATUS_OK)
-        status = remove_dead_files(k, e);
+        status = rocks_remove_dead_files(kv, e);
     for (size_t i = 0; i < count; i++)
         unlink(files[i]); /* is gone already after success; else the next open sweeps again */
     return status;
@@ -749,6 +783,8 @@ static const struct kv_ops rocks_ops = {
     .ingest = rocks_ingest,
     .ingest_delay_us = rocks_ingest_delay_us,
     .compact_step = rocks_compact_step,
+    .compaction_bytes = rocks_compaction_bytes,
+    .remove_dead_files = rocks_remove_dead_files,
     .hold_compactions = rocks_hold_compactions,
     .give_back = rocks_give_back,
     .checkpoint = rocks_checkpoint,

@@ -55,7 +55,7 @@ static void fit_threads(uint64_t free_bytes)
     rocksdb_env_destroy(env);
 }
 
-static uint64_t fitted(const struct kv_rocks *k, uint64_t bytes)
+uint64_t rocks_fitted(const struct kv_rocks *k, uint64_t bytes)
 {
     return k->is_tight ? bytes / TIGHT_SHARE : bytes;
 }
@@ -70,10 +70,11 @@ static void fit_sizes(struct kv_rocks *k, uint64_t free_bytes)
         return;
     k->is_tight = is_tight; /* it is in force before RocksDB writes it down */
     char level[24], file[24], *text = NULL;
-    snprintf(level, sizeof(level), "%" PRIu64, fitted(k, KV_ONE_LEVEL_BYTES));
-    snprintf(file, sizeof(file), "%" PRIu64, fitted(k, ROCKS_TABLE_FILE_BYTES));
-    const char *const names[] = {"max_bytes_for_level_base", "target_file_size_base"};
-    const char *const values[] = {level, file};
+    snprintf(level, sizeof(level), "%" PRIu64, rocks_fitted(k, KV_ONE_LEVEL_BYTES));
+    snprintf(file, sizeof(file), "%" PRIu64, rocks_fitted(k, ROCKS_TABLE_FILE_BYTES));
+    const char *const names[] = {"max_bytes_for_level_base", "max_compaction_bytes",
+                                 "target_file_size_base"};
+    const char *const values[] = {level, level, file};
     rocksdb_set_options(k->db, ARRAY_COUNT(names), names, values, &text);
     if (text != NULL)
         log_warn("kv", "cannot write the state's options", "error=\"%.200s\"", text);
@@ -128,7 +129,7 @@ uint64_t rocks_ingest_delay_us(struct kv *kv, int64_t room)
     if (rocks_property(k, "rocksdb.num-running-compactions") == 0)
         return 0;
     const uint64_t backlog = backlog_bytes(k);
-    const uint64_t at_rest = 2 * fitted(k, KV_ONE_LEVEL_BYTES); /* no compaction is due for it */
+    const uint64_t at_rest = 2 * rocks_fitted(k, KV_ONE_LEVEL_BYTES); /* no compaction is due */
     if (backlog <= at_rest || delay_us(backlog, (uint64_t)MAX(room, 0)) == 0)
         return 0;
     const int64_t room_after = room + (int64_t)unfinished_bytes(k);

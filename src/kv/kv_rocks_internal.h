@@ -1,5 +1,6 @@
 /* kv_rocks_internal.h -- what the parts of RocksDB's databases share: kv_rocks.c (opening,
- * writing, rows by key), kv_rocks_walk.c (iterators) and kv_rocks_compactions.c. */
+ * writing, rows by key), kv_rocks_walk.c (iterators), kv_rocks_compactions.c and
+ * kv_rocks_levels.c. */
 
 #ifndef KV_KV_ROCKS_INTERNAL_H
 #define KV_KV_ROCKS_INTERNAL_H
@@ -66,8 +67,13 @@ void rocks_snapshots_wait(struct kv_rocks *k);
 
 /* Fits the number and the size of further compactions to the free space. */
 void rocks_fit_compactions(struct kv_rocks *k);
+uint64_t rocks_fitted(const struct kv_rocks *k, uint64_t bytes); /* what a usual size is now */
+/* How many files must be ingested beneath one of the keys [first, last], so that it stays in level
+ * 0; none where it may sink. At most KV_LEVELS. */
+size_t rocks_spacers_needed(struct kv_rocks *k, struct bytes first, struct bytes last);
 /* Their part of struct kv_ops. */
 bool rocks_compact_step(struct kv *kv);
+uint64_t rocks_compaction_bytes(struct kv *kv);
 enum status rocks_hold_compactions(struct kv *kv, bool holds, struct error *e);
 uint64_t rocks_ingest_delay_us(struct kv *kv, int64_t room);
 

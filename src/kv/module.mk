@@ -5,7 +5,7 @@ libkv_a_SOURCES = \
 	%D%/disk.h %D%/disk.c %D%/kv.h %D%/kv.c %D%/kv_backend.h \
 	%D%/disk_real.c %D%/kv_rocks_options.h %D%/kv_rocks_options.c \
 	%D%/kv_rocks_internal.h %D%/kv_rocks.c %D%/kv_rocks_walk.c %D%/kv_rocks_snapshot.c \
-	%D%/kv_rocks_back.h %D%/kv_rocks_back.c %D%/kv_rocks_compactions.c \
+	%D%/kv_rocks_back.h %D%/kv_rocks_back.c %D%/kv_rocks_compactions.c %D%/kv_rocks_levels.c \
 	%D%/kv_rocks_starts.h %D%/kv_rocks_starts.c %D%/wal_fill.h %D%/wal_fill.c \
 	%D%/trash.h %D%/trash.c %D%/kv_window.h %D%/kv_window.c %D%/kv_window_set.h %D%/kv_window_set.c %D%/kv_windows.h %D%/kv_windows.c \
 	%D%/tree.h %D%/tree.c %D%/kv_mem.h %D%/kv_mem_internal.h %D%/kv_mem.c %D%/kv_mem_disk.c \
@@ -16,7 +16,8 @@ libkv_a_SOURCES = \
 
 KV_TESTS = tests/unit/test_kv tests/unit/test_kv_rocks tests/unit/test_log_store \
 	tests/unit/test_state_store tests/unit/test_backup tests/unit/test_kv_damage \
-	tests/unit/test_trash tests/unit/test_kv_windows tests/unit/test_log_compress
+	tests/unit/test_trash tests/unit/test_kv_windows tests/unit/test_log_compress \
+	tests/unit/test_kv_levels
 KV_TEST_LIBS = libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
 check_PROGRAMS += $(KV_TESTS)
 
@@ -43,6 +44,10 @@ tests_unit_test_backup_LDADD = $(KV_TEST_LIBS)
 tests_unit_test_kv_rocks_SOURCES = tests/unit/test_kv_rocks.c tests/unit/kv_place.h
 tests_unit_test_kv_rocks_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_kv_rocks_LDADD = $(KV_TEST_LIBS)
+
+tests_unit_test_kv_levels_SOURCES = tests/unit/test_kv_levels.c tests/unit/kv_place.h
+tests_unit_test_kv_levels_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_kv_levels_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_damage_SOURCES = tests/unit/test_kv_damage.c tests/unit/kv_place.h
 tests_unit_test_kv_damage_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)

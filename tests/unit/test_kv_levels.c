@@ -1,0 +1,128 @@
+/* test_kv_levels.c -- how large RocksDB's compactions of a state are. */
+
+#include "test.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/prng.h"
+#include "kv/kv.h"
+#include "kv_place.h"
+
+#define MIB ((uint64_t)1 << 20)
+#define ROWS_PER_FILE 10 /* of a MiB each */
+#define SLACK (MIB / 4)  /* a file is more than its values */
+
+static uint64_t noise[MIB / sizeof(uint64_t)];
+
+struct rows {
+    unsigned next, end, step;
+    struct bytes value;
+    char key[16];
+};
+
+static struct bytes key_of(char text[static 16], unsigned number)
+{
+    return bytes_of(text, (size_t)snprintf(text, 16, "%05u", number));
+}
+
+static bool next_row(void *context, struct kv_row *row)
+{
+    struct rows *r = context;
+    if (r->next >= r->end)
+        return false;
+    *row = (struct kv_row){.key = key_of(r->key, r->next), .value = r->value};
+    r->next += r->step;
+    return true;
+}
+
+static void ingest(struct kv *kv, struct rows rows)
+{
+    const struct kv_ingest file = {next_row, &rows, NULL, 0};
+    MUST(kv_ingest(kv, &file, error));
+}
+
+static void overwrite_both(struct kv *kv, unsigned first, unsigned last)
+{
+    ingest(kv, (struct rows){first, last + 1, last - first, BYTES("new"), ""});
+}
+
+/* So many files side by side in the last level. Compactions are held. */
+static struct kv *open_filled(struct place *place, unsigned files)
+{
+    struct prng p;
+    prng_seed(&p, 1);
+    for (size_t i = 0; i < ARRAY_COUNT(noise); i++)
+        noise[i] = prng_next(&p);
+    place_open(place, PLACE_REAL, 1);
+    const struct kv_options options = {
+        .path = place_path(place, "db"), .create_if_missing = true, .hold_below_bytes = UINT64_MAX};
+    struct kv *kv;
+    MUST(kv_open(place->disk, &options, &kv, error));
+    for (unsigned at = 0; at < files * ROWS_PER_FILE; at += ROWS_PER_FILE)
+        ingest(kv, (struct rows){at, at + ROWS_PER_FILE, 1, bytes_of(noise, MIB), ""});
+    assert_int_equal(kv_compaction_bytes(kv), 0);
+    return kv;
+}
+
+static void assert_reads_files(struct kv *kv, unsigned files)
+{
+    const uint64_t bytes = MIB * files * ROWS_PER_FILE;
+    assert_in_range(kv_compaction_bytes(kv), bytes + 1, bytes + SLACK);
+}
+
+static void assert_overwritten(struct kv *kv, unsigned number)
+{
+    char key[16];
+    struct buf value = {0};
+    MUST(kv_get(kv, key_of(key, number), &value, error));
+    assert_true(bytes_equal(buf_bytes(&value), BYTES("new")));
+    buf_clear(&value);
+}
+
+static void level_0_is_compacted_with_all_files_between_its_keys(void **state)
+{
+    (void)state;
+    struct place place;
+    struct kv *kv = open_filled(&place, 4);
+    overwrite_both(kv, 10, 19);
+    assert_reads_files(kv, 1);
+    overwrite_both(kv, 19, 20);
+    assert_reads_files(kv, 2);
+    overwrite_both(kv, 9, 21);
+    assert_reads_files(kv, 3);
+    kv_close(kv);
+    place_close(&place);
+}
+
+static void a_flush_above_empty_levels_makes_no_compaction_of_the_whole_state(void **state)
+{
+    (void)state;
+    const unsigned files = KV_ONE_LEVEL_BYTES / MIB / ROWS_PER_FILE + 3;
+    const unsigned last = files * ROWS_PER_FILE - 1;
+    struct place place;
+    struct kv *kv = open_filled(&place, files);
+    overwrite_both(kv, 0, last);
+    MUST(kv_hold_compactions(kv, false, error));
+    for (int i = 0; kv_compaction_bytes(kv) > 0; i++) {
+        assert_in_range(i, 0, 6000);
+        assert_in_range(kv_compaction_bytes(kv), 0, KV_ONE_LEVEL_BYTES);
+        assert_overwritten(kv, 0);
+        assert_overwritten(kv, last);
+        kv_compact_step(kv);
+        usleep(10000);
+    }
+    assert_overwritten(kv, 0);
+    assert_overwritten(kv, last);
+    kv_close(kv);
+    place_close(&place);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(level_0_is_compacted_with_all_files_between_its_keys),
+        cmocka_unit_test(a_flush_above_empty_levels_makes_no_compaction_of_the_whole_state),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
