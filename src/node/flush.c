@@ -13,7 +13,6 @@
 
 #include "base/log.h"
 #include "base/panic.h"
-#include "kv/disk.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
 #include "node/wire.h"
@@ -23,7 +22,6 @@
 #define PRESSED_US 10000      /* a look at the cache while writers wait for it */
 #define SLICE_PAUSE_US 1000   /* between slices of the cache's own work */
 #define RANGES_US 1000000     /* dropped ranges, and the memory of their rows, wait no longer */
-#define KEPT_SHARE 4          /* this part of disk-reserve stays free of flushes, compactions */
 #define WARM_AFTER_US 5000000 /* who has just started has other things to do */
 /* A flush starts at this part of the cache's size: a key that changes often is then written once.
  * With a quarter MSET was 12 % slower, and memory the same. */
@@ -34,21 +32,11 @@
 
 /* --- in the worker ---------------------------------------------------------------------------- */
 
-/* UINT64_MAX where it is not watched; unknown where it cannot be told. */
-static uint64_t free_space(const struct shard_options *o, uint64_t unknown)
-{
-    uint64_t free_bytes;
-    struct error e;
-    if (o->disk_reserve == 0)
-        return UINT64_MAX;
-    return disk_space(o->disk, o->dir, &free_bytes, &e) == STATUS_OK ? free_bytes : unknown;
-}
-
 /* Compactions are to stay above the limit at which writes are refused (space.c). */
 static uint64_t delay_us(const struct flush *f)
 {
     const struct shard_options *o = &f->shard->o;
-    const uint64_t free_bytes = free_space(o, UINT64_MAX);
+    const uint64_t free_bytes = shrink_free_space(o, UINT64_MAX);
     const uint64_t kept =
         o->disk_reserve + MAX(o->disk_reserve, KV_ONE_LEVEL_BYTES) + cache_cut_bytes(f->cut);
     return free_bytes > INT64_MAX ? 0 : kv_ingest_delay_us(f->kv, (int64_t)(free_bytes - kept));
@@ -85,7 +73,7 @@ static bool next_row(void *context, struct kv_row *row)
 /* A flush that fills the disk would take the log with it. */
 static bool has_room(struct flush *f, uint64_t free_bytes, size_t bytes)
 {
-    if (free_bytes >= bytes + f->shard->o.disk_reserve / KEPT_SHARE)
+    if (free_bytes >= bytes + f->shard->o.disk_reserve / RESERVE_KEPT_SHARE)
         return true;
     f->status = fail(&f->error, STATUS_NO_SPACE, "%" PRIu64 " bytes are free, the flush may take "
                      "%zu", free_bytes, bytes);
@@ -97,34 +85,6 @@ static struct kv_stats stats_of(struct kv *kv)
     struct kv_stats stats;
     kv_stats(kv, &stats, NULL);
     return stats;
-}
-
-/* Most compactions of a larger state write no more than those of one level; to wait for room for
- * the largest would stop them while clients still add data. RocksDB allocates a file's space before
- * it knows how much of it is needed. */
-uint64_t shard_compaction_room(uint64_t disk_reserve, uint64_t live_bytes)
-{
-    const uint64_t kept = disk_reserve / KEPT_SHARE, output = MIN(live_bytes, KV_ONE_LEVEL_BYTES);
-    return disk_reserve == 0 ? 0 : kept + output + MIN(output, kept);
-}
-
-static bool compaction_fits(const struct shard_options *o, uint64_t free_bytes, uint64_t live_bytes)
-{
-    return free_bytes >= shard_compaction_room(o->disk_reserve, live_bytes);
-}
-
-static void hold_compactions(struct kv *kv, bool holds)
-{
-    struct error e;
-    if (kv_hold_compactions(kv, holds, &e) != STATUS_OK)
-        log_warn("flush", "cannot write the state's options", "error=\"%s\"", e.text);
-}
-
-/* Also where free space cannot be told: files would gather without end. */
-static void release_compactions(const struct shard_options *o, struct kv *kv, uint64_t live_bytes)
-{
-    if (compaction_fits(o, free_space(o, UINT64_MAX), live_bytes))
-        hold_compactions(kv, false);
 }
 
 /* Ranges are those of the graveyard: numbers that nobody uses any more. */
@@ -141,13 +101,14 @@ static void work(struct job *job)
 {
     struct flush *f = container_of(job, struct flush, job);
     const struct shard_options *o = &f->shard->o;
-    const uint64_t free_bytes = free_space(o, UINT64_MAX); /* the flush itself will tell */
+    const uint64_t free_bytes = shrink_free_space(o, UINT64_MAX); /* the flush itself will tell */
     const size_t bytes = cache_cut_bytes(f->cut);
     if (!has_room(f, free_bytes, bytes))
         return;
     /* A new file may start a compaction, and that would fill the disk as well. */
-    if (!compaction_fits(o, free_bytes - bytes, MIN(f->live_bytes, f->state_bytes + bytes)))
-        hold_compactions(f->kv, true);
+    const uint64_t live_bytes = MIN(f->live_bytes, f->state_bytes + bytes);
+    if (free_bytes - bytes < shard_compaction_room(o->disk_reserve, live_bytes))
+        shrink_hold(f->kv, true);
     struct kv_ingest ingest = {.next = next_row, .context = f};
     ingest.ranges = cache_cut_ranges(f->cut, &ingest.range_count);
     f->status = kv_ingest(f->kv, &ingest, &f->error);
@@ -156,9 +117,9 @@ static void work(struct job *job)
     const struct kv_stats stats = stats_of(f->kv);
     f->state_bytes = stats.disk_bytes;
     f->state_rows = stats.rows_estimate;
-    f->free_bytes = free_space(o, 0); /* a compaction can wait */
+    f->free_bytes = shrink_free_space(o, 0);
     if (f->status == STATUS_OK)
-        release_compactions(o, f->kv, MIN(f->live_bytes, f->state_bytes));
+        f->is_released = shrink_release(o, f->kv, MIN(f->live_bytes, f->state_bytes));
 }
 
 /* --- in the data loop ------------------------------------------------------------------------- */
@@ -170,6 +131,7 @@ static void done(struct job *job)
     struct cache_cut *cut = f->cut;
     const uint64_t now_us = s->o.clock.boot_us(s->o.clock.context);
     f->cut = NULL;
+    s->shrink.is_released = f->is_released;
     if (f->status == STATUS_NO_SPACE) { /* nothing was changed: the log holds it all, try later */
         cache_cut_abandon(s->cache, cut);
         s->flush_retry_us = now_us + MAX(RETRY_US, (now_us - f->started_us) * RETRY_SHARE);
@@ -267,8 +229,7 @@ void flush_open(struct shard *s)
     s->durable_term = s->applied_term;
     s->durable_due = s->applied_index > 0;
     s->state_bytes = stats_of(state_store_kv(s->o.store)).disk_bytes;
-    release_compactions(&s->o, state_store_kv(s->o.store), MIN(live_bytes_of(s), s->state_bytes));
-    s->shrink = (struct shrink){.peak_bytes = keyspace_used_bytes(s->keyspace)};
+    shrink_open(s, live_bytes_of(s));
     s->purging = true; /* what an earlier life left */
 }
 

@@ -63,7 +63,7 @@ void install_turn(struct shard *s)
         s->flush.is_awaited = true;
     if (s->install.step == INSTALL_DUE && s->committed_count == 0 && s->flush.cut == NULL &&
         s->fetches.busy_count == 0 && s->rehearsals.count == 0 && s->long_count == 0 &&
-        s->read_ahead.busy_count == 0 && !s->purge.is_surveying) {
+        s->read_ahead.busy_count == 0 && !s->purge.is_surveying && !s->shrink.is_looking) {
         s->install.ok = s->applied_index < s->install.index;
         if (s->install.ok) {
             change_state(s);

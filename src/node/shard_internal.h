@@ -87,6 +87,7 @@ struct flush {
     struct cache_cut *cut; /* NULL: none runs */
     uint64_t index, term, started_us, state_bytes; /* the last: of the files, before and after */
     bool is_short_of_space; /* when it began */
+    bool is_released;    /* compactions are not held after it */
     uint64_t free_bytes; /* of the disk after it; UINT64_MAX: not watched */
     uint64_t live_bytes; /* of keys and values in it; UINT64_MAX: graves were left */
     uint64_t tombstones; /* that it wrote */
@@ -112,11 +113,27 @@ struct purge {
 };
 
 /* Compactions after deletions (shrink.c). */
+enum shrink_step { SHRINK_LATER, SHRINK_NO_ROOM, SHRINK_ASKED, SHRINK_COMPLETE };
+struct shrink_look {
+    struct job job;
+    struct kv *kv;
+    uint64_t live_bytes, free_before;
+    bool is_short_of_space, is_step_due;
+    /* What the worker found: */
+    bool is_released;
+    enum shrink_step step;
+    uint64_t state_bytes, free_bytes, needed_bytes;
+};
 struct shrink {
+    uint64_t live_bytes; /* of the last flush */
     uint64_t peak_bytes; /* the most since compactions were last asked for */
     uint64_t tombstones; /* flushed since then */
-    uint64_t step_us;
+    uint64_t short_bytes; /* free at the last look, if space was short since; else UINT64_MAX */
+    uint64_t look_us, warn_us; /* the next, at the earliest */
     uint32_t steps_left;
+    bool is_released; /* false: compactions may be held */
+    bool is_looking;  /* the worker has look */
+    struct shrink_look look;
 };
 
 /* Room in the cache for this node's writers (room.c). */
@@ -479,6 +496,15 @@ uint64_t purge_due_us(const struct shard *s);
 
 /* --- shrink.c --------------------------------------------------------------------------------- */
 
+#define RESERVE_KEPT_SHARE 4 /* this part of disk-reserve stays free of flushes and compactions */
+
+/* These three in the flush worker. UINT64_MAX: space is not watched; unknown: it cannot be told. */
+uint64_t shrink_free_space(const struct shard_options *o, uint64_t unknown);
+void shrink_hold(struct kv *kv, bool holds);
+/* Lets compactions run if there is room for them. false: there is none, and nothing has changed. */
+bool shrink_release(const struct shard_options *o, struct kv *kv, uint64_t live_bytes);
+
+void shrink_open(struct shard *s, uint64_t live_bytes);
 void shrink_flush_begins(struct shard *s);
 void shrink_flush_ended(struct shard *s, const struct flush *f);
 void shrink_turn(struct shard *s);

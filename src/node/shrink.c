@@ -1,22 +1,143 @@
 /* shrink.c -- compactions of the state that give the disk space of deleted rows back.
  *
  * RocksDB compacts when new files arrive. After a large deletion none may arrive, and on a full
- * disk none can, so tombstones would stay above the rows that they delete. The data loop asks for
- * compactions, one level at a time, after the live data has halved, and after each flush while the
- * disk is nearly full. Walks step over tombstones, so it also asks for one when there is a
- * tombstone for every other row: that writes no more than two rows for each deleted one.
+ * disk none can, so tombstones would stay above the rows that they delete. The node asks for
+ * compactions, one level at a time, after the live data has halved, and for as long as the disk is
+ * nearly full. Walks step over tombstones, so it also asks for one when there is a tombstone for
+ * every other row: that writes no more than two rows for each deleted one.
  *
- * It never asks for a compaction whose output could reach disk-reserve. */
+ * Only on a nearly full disk may their output reach into disk-reserve, and not while something else
+ * fills it quickly. Where it would take the log's last room, all compactions are held.
+ *
+ * Free space is short for a while during each compaction, and no flush need follow. So the flush
+ * worker looks again and again, for as long as anything waits for room. */
 
 #include "node/shard_internal.h"
 
+#include <inttypes.h>
+
+#include "base/log.h"
+#include "kv/disk.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
 #include "node/wire.h"
 
-#define STEP_US UINT64_C(500000)
+#define LOOK_US UINT64_C(500000)
+#define WARN_US UINT64_C(60000000)
 #define DELETED_BYTES_MIN ((uint64_t)64 << 20) /* less is not worth a compaction */
 #define TOMBSTONES_MIN UINT64_C(1000)          /* nor are fewer */
+#define FILLING_BYTES ((uint64_t)8 << 20)      /* lost from one look to the next */
+
+/* --- in the worker ---------------------------------------------------------------------------- */
+
+uint64_t shrink_free_space(const struct shard_options *o, uint64_t unknown)
+{
+    uint64_t free_bytes;
+    struct error e;
+    if (o->disk_reserve == 0)
+        return UINT64_MAX;
+    return disk_space(o->disk, o->dir, &free_bytes, &e) == STATUS_OK ? free_bytes : unknown;
+}
+
+/* RocksDB allocates a file's space before it knows how much of it is needed. */
+static uint64_t room_for(uint64_t disk_reserve, uint64_t output)
+{
+    const uint64_t kept = disk_reserve / RESERVE_KEPT_SHARE;
+    return disk_reserve == 0 ? 0 : kept + output + MIN(output, kept);
+}
+
+/* Most compactions of a larger state write no more than those of one level; to wait for room for
+ * the largest would stop them while clients still add data. */
+uint64_t shard_compaction_room(uint64_t disk_reserve, uint64_t live_bytes)
+{
+    return room_for(disk_reserve, MIN(live_bytes, KV_ONE_LEVEL_BYTES));
+}
+
+void shrink_hold(struct kv *kv, bool holds)
+{
+    struct error e;
+    if (kv_hold_compactions(kv, holds, &e) != STATUS_OK)
+        log_warn("flush", "cannot write the state's options", "error=\"%s\"", e.text);
+}
+
+/* Also where free space cannot be told: files would gather without end. */
+bool shrink_release(const struct shard_options *o, struct kv *kv, uint64_t live_bytes)
+{
+    if (shrink_free_space(o, UINT64_MAX) < shard_compaction_room(o->disk_reserve, live_bytes))
+        return false;
+    shrink_hold(kv, false);
+    return true;
+}
+
+static enum shrink_step step(struct shrink_look *l, const struct shard_options *o)
+{
+    const bool is_filling = l->free_bytes < l->free_before - MIN(l->free_before, FILLING_BYTES);
+    const bool is_stuck = l->is_short_of_space && !is_filling && l->live_bytes != UINT64_MAX;
+    if (!is_stuck && !l->is_step_due)
+        return SHRINK_LATER;
+    const uint64_t input = kv_compaction_bytes(l->kv), output = MIN(input, l->live_bytes);
+    if (input == 0)
+        return SHRINK_COMPLETE;
+    const uint64_t for_step =
+        is_stuck ? room_for(o->disk_reserve, output) : o->disk_reserve + output;
+    const uint64_t for_release =
+        shard_compaction_room(o->disk_reserve, MIN(l->live_bytes, l->state_bytes));
+    l->needed_bytes = MAX(for_step, for_release);
+    if (l->free_bytes < l->needed_bytes)
+        return is_stuck ? SHRINK_NO_ROOM : SHRINK_LATER;
+    return l->is_released && kv_compact_step(l->kv) ? SHRINK_ASKED : SHRINK_LATER;
+}
+
+static void look_work(struct job *job)
+{
+    struct shard *s = container_of(job, struct shard, shrink.look.job);
+    struct shrink_look *l = &s->shrink.look;
+    struct kv_stats stats;
+    struct error e;
+    if (l->is_short_of_space && kv_remove_dead_files(l->kv, &e) != STATUS_OK)
+        log_warn("flush", "disk space of deleted rows is not given back yet", "error=\"%s\"",
+                 e.text);
+    kv_stats(l->kv, &stats, NULL);
+    l->state_bytes = stats.disk_bytes;
+    l->is_released = shrink_release(&s->o, l->kv, MIN(l->live_bytes, l->state_bytes));
+    l->free_bytes = shrink_free_space(&s->o, 0); /* a compaction can wait */
+    l->step = stats.compactions_running == 0 ? step(l, &s->o) : SHRINK_LATER;
+}
+
+/* --- in the data loop ------------------------------------------------------------------------- */
+
+static void look_done(struct job *job)
+{
+    struct shard *s = container_of(job, struct shard, shrink.look.job);
+    struct shrink *k = &s->shrink;
+    const struct shrink_look *l = &k->look;
+    k->is_looking = false;
+    k->look_us = s->o.clock.boot_us(s->o.clock.context) + LOOK_US;
+    k->short_bytes = l->is_short_of_space ? l->free_bytes : UINT64_MAX;
+    k->is_released = l->is_released;
+    s->durable_due = s->durable_due || l->state_bytes != s->state_bytes; /* space.c counts it */
+    s->state_bytes = l->state_bytes;
+    if (l->step == SHRINK_ASKED || l->step == SHRINK_COMPLETE) {
+        k->steps_left = l->step == SHRINK_ASKED && k->steps_left > 0 ? k->steps_left - 1 : 0;
+        k->tombstones = 0;
+    }
+    if (l->step == SHRINK_NO_ROOM && s->now_us >= k->warn_us) {
+        k->warn_us = s->now_us + WARN_US;
+        log_warn("disk", "no room to compact the state", "needed=%" PRIu64 " free=%" PRIu64,
+                 l->needed_bytes, l->free_bytes);
+    }
+}
+
+void shrink_open(struct shard *s, uint64_t live_bytes)
+{
+    struct kv *kv = state_store_kv(s->o.store);
+    s->shrink = (struct shrink){
+        .peak_bytes = keyspace_used_bytes(s->keyspace),
+        .live_bytes = live_bytes,
+        .short_bytes = UINT64_MAX,
+        .is_released = shrink_release(&s->o, kv, MIN(live_bytes, s->state_bytes)),
+    };
+}
 
 void shrink_flush_begins(struct shard *s)
 {
@@ -28,32 +149,43 @@ void shrink_flush_ended(struct shard *s, const struct flush *f)
     struct shrink *k = &s->shrink;
     const bool has_halved =
         f->live_bytes <= k->peak_bytes / 2 && k->peak_bytes - f->live_bytes >= DELETED_BYTES_MIN;
-    const uint64_t output_bytes = MIN(MIN(f->live_bytes, s->state_bytes), KV_COMPACTION_BYTES);
-    const bool has_room = f->free_bytes >= output_bytes + s->o.disk_reserve;
-    if (f->live_bytes == UINT64_MAX || !has_room) {
+    k->live_bytes = f->live_bytes;
+    if (f->live_bytes == UINT64_MAX) {
         k->steps_left = 0;
-    } else if (has_halved || s->space_own != SPACE_PLENTY) {
+    } else if (has_halved) {
         k->steps_left = KV_LEVELS - 1;
         k->peak_bytes = f->live_bytes;
     }
     k->tombstones += f->tombstones;
-    if (has_room && k->tombstones >= MAX(f->state_rows / 2, TOMBSTONES_MIN))
+    if (k->tombstones >= MAX(f->state_rows / 2, TOMBSTONES_MIN))
         k->steps_left = MAX(k->steps_left, 1);
 }
 
 void shrink_turn(struct shard *s)
 {
     struct shrink *k = &s->shrink;
+    const bool is_short = s->space_own != SPACE_PLENTY;
+    if (!is_short)
+        k->short_bytes = UINT64_MAX;
     if (s->now_us < shrink_due_us(s))
         return;
-    k->step_us = s->now_us + STEP_US;
-    if (!kv_compact_step(state_store_kv(s->o.store)))
-        return;
-    k->steps_left--;
-    k->tombstones = 0;
+    /* The worker ends a flush that has begun before it looks. */
+    const uint64_t live_bytes = MAX(k->live_bytes, s->flush.cut != NULL ? s->flush.live_bytes : 0);
+    k->is_looking = true;
+    k->look = (struct shrink_look){
+        .job = {look_work, look_done},
+        .kv = state_store_kv(s->o.store),
+        .live_bytes = live_bytes,
+        .free_before = k->short_bytes,
+        .is_short_of_space = is_short,
+        .is_step_due = k->steps_left > 0,
+    };
+    s->o.workers.submit(s->o.workers.context, WORKER_FLUSH, &k->look.job);
 }
 
 uint64_t shrink_due_us(const struct shard *s)
 {
-    return s->shrink.steps_left == 0 ? NEVER : s->shrink.step_us;
+    const struct shrink *k = &s->shrink;
+    const bool waits = k->steps_left > 0 || !k->is_released || s->space_own != SPACE_PLENTY;
+    return waits && !k->is_looking && s->install.step == INSTALL_NONE ? k->look_us : NEVER;
 }

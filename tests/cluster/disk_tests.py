@@ -55,10 +55,10 @@ class SmallDisk:
         return total
 
     def settle(self):
-        """Waits until RocksDB has ended what it was at."""
+        """Waits until RocksDB has ended what it was at, and the node, which looks twice a second, asks for no more."""
         since = time.monotonic()
         end, last = since + 60, (self.free(), self.written())
-        while time.monotonic() - since < 1:
+        while time.monotonic() - since < 2:
             assert time.monotonic() < end, "%d bytes are free, and it changes still" % self.free()
             time.sleep(0.05)
             now = self.free(), self.written()
@@ -358,6 +358,27 @@ def compactions_wait_for_room_also_after_a_restart():
 
 
 @needs_mounts
+def deleted_rows_go_when_room_returns_after_the_last_flush():
+    """As it does when a compaction ends, or the log is cut."""
+    cluster = Cluster(count=1, namespaces=False, options=SMALL + ["--log-keep", "1mb", "--flush-interval", "1"])
+    node = cluster.nodes[0]
+    with SmallDisk(node.home, 1000) as disk, cluster:
+        cluster.form()
+        acknowledged, refused = fill(node, 0, 1600)
+        assert refused is None, refused
+        wait_flushed(node)
+        disk.take(100)
+        assert node.call("DEL", *("fill:%d" % acknowledged.pop() for _ in range(640))) == 640
+        for _ in range(2):  # the purge has a flush of its own
+            wait_flushed(node)
+            disk.settle()
+        disk.resize(1100)  # enough to compact; to grow only once the state is known to be smaller
+        wait_written(node, 30)
+        assert_all_there(node, acknowledged[::20])
+        cluster.check_logs()
+
+
+@needs_mounts
 def a_disk_that_fills_while_the_log_is_given_back_does_not_end_the_node():
     """Sizes at which the reserve is reached while RocksDB writes what stays of the log anew."""
     for size in (377, 390):
@@ -453,6 +474,6 @@ TESTS = [
     a_full_disk_refuses_writes_and_loses_nothing, a_leader_with_a_full_disk_hands_over_and_catches_up_later,
     a_full_disk_is_left_by_deleting, three_full_disks_are_left_by_deleting,
     a_full_disk_is_left_by_deleting_few_large_keys_among_many, compactions_wait_for_room_also_after_a_restart,
-    a_disk_that_fills_while_the_log_is_given_back_does_not_end_the_node,
+    deleted_rows_go_when_room_returns_after_the_last_flush, a_disk_that_fills_while_the_log_is_given_back_does_not_end_the_node,
     two_full_disks_of_three_refuse_writes_until_there_is_room, a_reserve_that_is_not_there_stops_writes_alone,
 ]

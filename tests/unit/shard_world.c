@@ -46,7 +46,12 @@ static void submit(void *context, enum worker worker, struct job *job)
         return;
     }
     assert_int_equal(worker, WORKER_FLUSH);
-    assert_null(w->job);
+    if (w->job != NULL) { /* a flush and a look, never two of a kind */
+        assert_ptr_not_equal(w->job, job);
+        assert_null(w->next_job);
+        w->next_job = job;
+        return;
+    }
     w->job = job;
     w->job_worked = false;
 }
@@ -79,7 +84,9 @@ void sw_work(struct sw_world *w)
         w->job_worked = true;
         return;
     }
-    w->job = NULL;
+    w->job = w->next_job;
+    w->next_job = NULL;
+    w->job_worked = false;
     job->done(job);
 }
 
@@ -260,7 +267,7 @@ static void close_shard(struct sw_world *w)
 {
     shard_close(w->shard);
     state_store_close(w->store);
-    w->job = w->survey = NULL;
+    w->job = w->next_job = w->survey = NULL;
     w->fetch_count = 0;
     drop_mails(w);
     drop_batches(w);
@@ -474,6 +481,7 @@ void sw_mail(struct sw_world *w, uint32_t max)
             .role = w->leader == SW_SELF ? RAFT_LEADER : RAFT_FOLLOWER,
             .commit_index = w->commit,
             .voters = 3,
+            .space_own = w->space_own,
         };
         w->status_due = !mailbox_send(w->to_shard, &mail);
     }

@@ -46,7 +46,7 @@ struct sw_world {
     uint64_t look_us; /* by so much now_us advances with each look at it: work takes time */
     struct lease lease;
     bool has_lease; /* the fake publishes one while the node leads; set before sw_elect */
-    struct job *job; /* at most one: a flush */
+    struct job *job, *next_job; /* of the flush worker; NULL: none */
     bool job_worked;
     struct job *survey; /* of the purge; NULL: none */
     struct job *fetches[SW_FETCHES_MAX]; /* rows that are to be read, oldest first */
@@ -57,6 +57,7 @@ struct sw_world {
     /* the fake */
     uint64_t term, leader;
     bool status_due;
+    uint8_t space_own; /* enum space_level */
     uint64_t batch_max, majority; /* the last: has applied so far, and the shard not */
     struct sw_entry *log; /* log[i] is entry i + 1 */
     uint64_t log_count, log_capacity, commit, mailed;

@@ -4,20 +4,47 @@
 
 #include <stdio.h>
 
+#include "base/mailbox.h"
 #include "kv/kv_backend.h"
+#include "node/wire.h"
 #include "shard_world.h"
 
 #define KEYS 3000
+#define LEVELS 3 /* so many compactions bring all files to the last one */
 #define RESERVE_BYTES ((uint64_t)1 << 30)
 #define BACKLOG_BYTES ((int64_t)2 << 30)
 
-static unsigned compactions;
+static unsigned compactions, sweeps;
+static bool is_held;
 
 static bool count_compaction(struct kv *kv)
 {
     (void)kv;
+    assert_false(is_held);
     compactions++;
     return true;
+}
+
+static uint64_t tell_input(struct kv *kv)
+{
+    (void)kv;
+    return compactions < LEVELS ? 1 << 20 : 0;
+}
+
+static enum status note_hold(struct kv *kv, bool holds, struct error *e)
+{
+    (void)kv;
+    (void)e;
+    is_held = holds;
+    return STATUS_OK;
+}
+
+static enum status count_sweep(struct kv *kv, struct error *e)
+{
+    (void)kv;
+    (void)e;
+    sweeps++;
+    return STATUS_OK;
 }
 
 static uint64_t paused_us;
@@ -48,11 +75,31 @@ static void begin(struct sw_world *w)
     struct kv *kv = state_store_kv(w->store);
     ops = *kv->ops;
     ops.compact_step = count_compaction;
+    ops.compaction_bytes = tell_input;
+    ops.hold_compactions = note_hold;
+    ops.remove_dead_files = count_sweep;
     ops.ingest_delay_us = tell_delay;
     kv->ops = &ops;
     paused_us = 0;
-    compactions = 0;
+    compactions = sweeps = 0;
+    is_held = false;
     sw_lead(w);
+}
+
+static void pass_seconds(struct sw_world *w, int count)
+{
+    for (int i = 0; i < count; i++) {
+        w->now_us += 1000000;
+        sw_settle(w);
+    }
+}
+
+static void be_nearly_full(struct sw_world *w, uint64_t free_bytes)
+{
+    kv_mem_disk_set_space(w->disk, free_bytes);
+    w->space_own = SPACE_LOW;
+    w->status_due = true;
+    sw_settle(w);
 }
 
 /* The command, for each key of [from, to); then a flush, and time for what follows from it. */
@@ -67,8 +114,7 @@ static void change(struct sw_world *w, const char *command, int from, int to)
     assert_false(shard_flush(w->shard));
     sw_settle(w);
     assert_true(shard_flush(w->shard));
-    w->now_us += 1000000;
-    sw_settle(w);
+    pass_seconds(w, 1);
 }
 
 static void tombstones_of_several_flushes_call_for_one_compaction(void **state)
@@ -96,8 +142,82 @@ static void tombstones_call_for_a_compaction_once_there_is_room(void **state)
     change(&w, "DEL", 0, KEYS / 2);
     assert_int_equal(compactions, 0);
     kv_mem_disk_set_space(w.disk, 2 * RESERVE_BYTES);
-    change(&w, "INCR", 0, 1);
+    pass_seconds(&w, 3);
     assert_int_equal(compactions, 1);
+    sw_clear(&w);
+}
+
+static void held_compactions_go_on_without_another_flush(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    change(&w, "INCR", 0, KEYS);
+    kv_mem_disk_set_space(w.disk, RESERVE_BYTES / 4 + 20000);
+    change(&w, "DEL", 0, 1);
+    assert_true(is_held);
+    kv_mem_disk_set_space(w.disk, 2 * RESERVE_BYTES);
+    pass_seconds(&w, 1);
+    assert_false(is_held);
+    assert_int_equal(compactions, 0);
+    sw_clear(&w);
+}
+
+static void a_full_disk_is_compacted_to_the_last_level_within_the_reserve(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    change(&w, "INCR", 0, KEYS);
+    be_nearly_full(&w, RESERVE_BYTES / 4);
+    pass_seconds(&w, 3);
+    assert_int_equal(compactions, 0);
+    be_nearly_full(&w, RESERVE_BYTES / 2);
+    pass_seconds(&w, 10);
+    assert_int_equal(compactions, LEVELS);
+    sweeps = 0;
+    pass_seconds(&w, 1);
+    assert_int_equal(sweeps, 1); /* a read may have held the files of the last one */
+    sw_clear(&w);
+}
+
+static void no_compaction_races_with_what_fills_the_disk(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    change(&w, "INCR", 0, KEYS);
+    for (uint64_t eighths = 8; eighths >= 4; eighths--) {
+        w.now_us += 1000000;
+        be_nearly_full(&w, RESERVE_BYTES / 8 * eighths);
+    }
+    assert_int_equal(compactions, 0);
+    pass_seconds(&w, 1);
+    assert_int_equal(compactions, 1);
+    sw_clear(&w);
+}
+
+/* It would close the store under the worker. */
+static void a_snapshot_waits_for_a_look_at_the_compactions(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct consensus_mail answer;
+    begin(&w);
+    change(&w, "INCR", 0, 1);
+    be_nearly_full(&w, RESERVE_BYTES);
+    w.now_us += 1000000;
+    sw_round(&w);
+    assert_non_null(w.job);
+    const struct shard_mail late = {.kind = MAIL_INSTALL, .index = w.applied, .term = w.term};
+    assert_true(mailbox_send(w.to_shard, &late));
+    sw_turn(&w);
+    assert_int_equal(mailbox_receive(w.to_consensus, &answer, 1), 0);
+    while (w.job != NULL)
+        sw_work(&w);
+    sw_turn(&w);
+    assert_int_equal(mailbox_receive(w.to_consensus, &answer, 1), 1);
+    assert_int_equal(answer.kind, MAIL_INSTALLED);
     sw_clear(&w);
 }
 
@@ -151,6 +271,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(tombstones_of_several_flushes_call_for_one_compaction),
         cmocka_unit_test(tombstones_call_for_a_compaction_once_there_is_room),
+        cmocka_unit_test(held_compactions_go_on_without_another_flush),
+        cmocka_unit_test(a_full_disk_is_compacted_to_the_last_level_within_the_reserve),
+        cmocka_unit_test(no_compaction_races_with_what_fills_the_disk),
+        cmocka_unit_test(a_snapshot_waits_for_a_look_at_the_compactions),
         cmocka_unit_test(a_flush_pauses_where_compactions_lack_room),
         cmocka_unit_test(a_flush_that_somebody_waits_for_does_not_pause),
     };
