@@ -1,37 +1,26 @@
-/* kv_rocks.c -- databases in RocksDB, by its C interface. Only this file, its iterators
- * (kv_rocks_walk.c, kv_rocks_starts.c) and its options know it.
+/* kv_rocks.c -- databases in RocksDB, by its C interface. Only the files kv_rocks* know it.
  *
  * A database with WAL (log DB) is written by synced batches; its rows come and go in order and die
  * young, so nothing is compacted by itself: kv_drop_range() does it, when there is something to
  * gain. One without WAL (state DB) is written by ingested files only; its memtable stays empty, so
- * there is nothing that could be flushed halfway (D8, D9).
- *
- * Within one SST all rows and range tombstones get the same sequence number. So ranges go into a
- * file of their own, ingested by the same call before the rows: RocksDB numbers overlapping files
- * of one call in their order and enters them by one manifest record. */
+ * there is nothing that could be flushed halfway (D8, D9). */
 
 #ifdef HAVE_CONFIG_H
 #include <config.h>
 #endif
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
-#include <unistd.h>
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/panic.h"
 #include "kv/kv_rocks_internal.h"
 #include "kv/kv_rocks_options.h"
 
-#define READ_BACK_BYTES ((off_t)128 << 10) /* Linux cuts one hint to the device's readahead */
-#define READ_BACK_US 1000000
-#define INGEST_DIR "ingest"
-#define TRASH_DIR INGEST_DIR "/trash" /* there every release sweeps it */
+#define TRASH_DIR ROCKS_INGEST_DIR "/trash" /* there every release sweeps it */
 #define WAIT_FOR_ROOM_NS 100000000
 #define OPEN_BYTES ((uint64_t)1 << 20)
 
@@ -146,7 +135,7 @@ static enum status look_for_database(struct disk *d, const struct kv_options *op
 static enum status sweep_ingest_dir(struct disk *d, const struct kv_rocks *k, struct error *e)
 {
     char path[DISK_PATH_MAX];
-    enum status status = disk_join(path, k->path, INGEST_DIR, e);
+    enum status status = disk_join(path, k->path, ROCKS_INGEST_DIR, e);
     if (status == STATUS_OK)
         status = disk_remove(d, path, e);
     if (status == STATUS_OK)
@@ -465,123 +454,7 @@ static enum status rocks_drop_range(struct kv *kv, struct kv_range range, uint64
     return status;
 }
 
-/* ---- writing a database without ---- */
-
-/* The path of a file to be ingested. */
-static void ingest_path(const struct kv_rocks *k, const char *name, char path[static DISK_PATH_MAX])
-{
-    const int size = snprintf(path, DISK_PATH_MAX, "%s/" INGEST_DIR "/%s", k->path, name);
-    CHECK(size > 0 && size < DISK_PATH_MAX); /* sweep_ingest_dir() made a longer one */
-}
-
-static rocksdb_sstfilewriter_t *file_begin(struct kv_rocks *k, const char *path, char **text)
-{
-    rocksdb_envoptions_t *env = rocksdb_envoptions_create();
-    rocksdb_sstfilewriter_t *file = rocksdb_sstfilewriter_create(env, k->options);
-    rocksdb_envoptions_destroy(env);
-    rocksdb_sstfilewriter_open(file, path, text);
-    return file;
-}
-
-static enum status file_end(struct kv_rocks *k, rocksdb_sstfilewriter_t *file, char *text,
-                            struct error *e)
-{
-    if (text == NULL)
-        rocksdb_sstfilewriter_finish(file, &text); /* syncs */
-    rocksdb_sstfilewriter_destroy(file);
-    return rocks_failed(k->path, text, e);
-}
-
-static enum status write_ranges(struct kv_rocks *k, const struct kv_ingest *ingest,
-                                const char *path, struct error *e)
-{
-    char *text = NULL;
-    rocksdb_sstfilewriter_t *file = file_begin(k, path, &text);
-    for (size_t i = 0; text == NULL && i < ingest->range_count; i++) {
-        const struct kv_range *range = &ingest->ranges[i];
-        if (bytes_compare(range->from, range->to) < 0)
-            rocksdb_sstfilewriter_delete_range(file, rocks_chars(range->from), range->from.size,
-                                               rocks_chars(range->to), range->to.size, &text);
-    }
-    return file_end(k, file, text, e);
-}
-
-struct written {
-    bool any_rows; /* else there is no file */
-    struct buf first_key, last_key;
-};
-
-static enum status write_rows(struct kv_rocks *k, const struct kv_ingest *ingest, const char *path,
-                              struct written *written, struct error *e)
-{
-    struct kv_row row;
-    written->any_rows = ingest->next(ingest->context, &row);
-    if (!written->any_rows)
-        return STATUS_OK;
-    buf_set(&written->first_key, row.key);
-    char *text = NULL;
-    rocksdb_sstfilewriter_t *file = file_begin(k, path, &text);
-    for (bool more = true; text == NULL && more; more = ingest->next(ingest->context, &row)) {
-        if (row.deleted)
-            rocksdb_sstfilewriter_delete(file, rocks_chars(row.key), row.key.size, &text);
-        else
-            rocksdb_sstfilewriter_put(file, rocks_chars(row.key), row.key.size,
-                                      rocks_chars(row.value), row.value.size, &text);
-        buf_set(&written->last_key, row.key);
-    }
-    return file_end(k, file, text, e);
-}
-
-/* A spacer deletes a row that a later file of the same ingest writes, so it changes nothing. But
- * that file has to stay above it (kv_rocks_levels.c). RocksDB 7 leaves all files of such an ingest
- * in level 0; another may give each spacer a level. *count: paths that were filled in. */
-static enum status write_spacers(struct kv_rocks *k, const struct written *written,
-                                 char paths[][DISK_PATH_MAX], size_t *count, struct error *e)
-{
-    const struct bytes first = buf_bytes(&written->first_key), last = buf_bytes(&written->last_key);
-    const struct bytes key = first.size < last.size ? first : last;
-    const size_t needed = rocks_spacers_needed(k, first, last);
-    enum status status = STATUS_OK;
-    for (*count = 0; status == STATUS_OK && *count < needed; ++*count) {
-        char name[40], *text = NULL;
-        snprintf(name, sizeof(name), "spacer-%zu.sst", *count);
-        ingest_path(k, name, paths[*count]);
-        rocksdb_sstfilewriter_t *file = file_begin(k, paths[*count], &text);
-        if (text == NULL)
-            rocksdb_sstfilewriter_delete(file, rocks_chars(key), key.size, &text);
-        status = file_end(k, file, text, e);
-    }
-    return status;
-}
-
-/* RocksDB's writer drops its file from the page cache, and the C interface cannot forbid that. But
- * these are the newest rows: look-ups would wait for them block by block, and the next compaction
- * reads them in any case. The hints wait while the device's queue is full, and clients may wait for
- * the flush: so the rest of a large file is left. */
-static void read_back(const char *path)
-{
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return;
-    const off_t size = lseek(fd, 0, SEEK_END);
-    const uint64_t end_us = clock_boot_us() + READ_BACK_US;
-    for (off_t at = 0; at < size && clock_boot_us() < end_us; at += READ_BACK_BYTES)
-        posix_fadvise(fd, at, READ_BACK_BYTES, POSIX_FADV_WILLNEED);
-    close(fd);
-}
-
-static enum status take_in(struct kv_rocks *k, const char *const *files, size_t count,
-                           struct error *e)
-{
-    rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
-    rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
-    char *text = NULL;
-    rocks_starts_change_begin(&k->starts);
-    rocksdb_ingest_external_file(k->db, files, count, options, &text);
-    rocks_starts_change_end(&k->starts);
-    rocksdb_ingestexternalfileoptions_destroy(options);
-    return rocks_read_failed(k, text, e); /* what was there before may be what is damaged */
-}
+/* ---- the rest ---- */
 
 /* Unless others forbid it still. */
 static void enable_file_deletions(rocksdb_t *db, char **text)
@@ -605,116 +478,6 @@ static enum status rocks_remove_dead_files(struct kv *kv, struct error *e)
         enable_file_deletions(k->db, &text);
     return rocks_failed(k->path, text, e);
 }
-
-static enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct error *e)
-{
-    struct kv_rocks *k = rocks_of(kv);
-    CHECK(!k->wal);
-    CHECK(!k->read_only);
-    char ranges[DISK_PATH_MAX], rows[DISK_PATH_MAX], spacers[KV_LEVELS][DISK_PATH_MAX];
-    ingest_path(k, "ranges.sst", ranges);
-    ingest_path(k, "rows.sst", rows);
-
-    struct written written = {0};
-    size_t count = 0;
-    enum status status = ingest->range_count > 0 ? write_ranges(k, ingest, ranges, e) : STATUS_OK;
-    if (status == STATUS_OK)
-        status = write_rows(k, ingest, rows, &written, e);
-    if (status == STATUS_OK && written.any_rows) {
-        read_back(rows);
-        rocks_fit_compactions(k);
-        status = write_spacers(k, &written, spacers, &count, e);
-    }
-    buf_clear(&written.first_key);
-    buf_clear(&written.last_key);
-
-    const char *files[KV_LEVELS + 2];
-    for (size_t i = 0; i < count; i++)
-        files[i] = spacers[i];
-    if (ingest->range_count > 0)
-        files[count++] = ranges;
-    if (written.any_rows)
-        files[count++] = rows;
-    if (status == STATUS_OK && count > 0)
-        status = take_in(k, files, count, e);
-    if (status == STATUS_OK)
-        atomic_fetch_add_explicit(&k->successes, 1, memory_order_relaxed);
-    if (status == STATUS_OK)
-        status = rocks_remove_dead_files(kv, e);
-    for (size_t i = 0; i < count; i++)
-        unlink(files[i]); /* is gone already after success; else the next open sweeps again */
-    return status;
-}
-
-/* A key a little before end: end as a number, less one, and bytes that no row has there. */
-static void put_key_before(struct buf *key, struct bytes end)
-{
-    static const uint8_t tail[] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
-    buf_append_bytes(key, end);
-    size_t i = end.size;
-    do
-        i--;
-    while (buf_data(key)[i]-- == 0 && i > 0);
-    buf_append(key, tail, sizeof(tail));
-}
-
-/* RocksDB drops whole files whose keys all lie between two, these included; not those of level 0.
- * So that the file stays that says "deleted" of the whole range, and hides what is left of it in
- * files at its edges, the two are a little within it. What is marked then is compacted in time. */
-static enum status drop_files_in(struct kv_rocks *k, struct kv_range range, struct error *e)
-{
-    struct buf first = {0}, last = {0};
-    char *text = NULL;
-    buf_append_bytes(&first, range.from);
-    buf_append_u8(&first, 0);
-    put_key_before(&last, range.to);
-    rocks_starts_change_begin(&k->starts);
-    rocksdb_delete_file_in_range(k->db, (char *)buf_data(&first), first.size,
-                                 (char *)buf_data(&last), last.size, &text);
-    if (text == NULL)
-        rocksdb_suggest_compact_range(k->db, rocks_chars(range.from), range.from.size,
-                                      rocks_chars(range.to), range.to.size, &text);
-    rocks_starts_change_end(&k->starts);
-    buf_clear(&first);
-    buf_clear(&last);
-    return rocks_failed(k->path, text, e);
-}
-
-static void put_files_in_trash(struct kv_rocks *k, const struct kv_range *ranges, size_t count)
-{
-    const rocksdb_livefiles_t *files = rocksdb_livefiles(k->db);
-    for (int i = 0; i < rocksdb_livefiles_count(files); i++) {
-        struct bytes first, last;
-        first.data = rocksdb_livefiles_smallestkey(files, i, &first.size);
-        last.data = rocksdb_livefiles_largestkey(files, i, &last.size);
-        bool is_within = false;
-        for (size_t r = 0; r < count && !is_within; r++)
-            is_within = bytes_compare(ranges[r].from, first) < 0 &&
-                        bytes_compare(last, ranges[r].to) < 0;
-        if (is_within && rocksdb_livefiles_level(files, i) > 0)
-            trash_put(k->trash, k->path, rocksdb_livefiles_name(files, i) + strlen("/"));
-    }
-    rocksdb_livefiles_destroy(files);
-}
-
-static enum status rocks_give_back(struct kv *kv, const struct kv_range *ranges, size_t count,
-                                   enum kv_pace pace, struct error *e)
-{
-    struct kv_rocks *k = rocks_of(kv);
-    CHECK(k->trash != NULL);
-    rocks_snapshots_wait(k);
-    if (pace == KV_GENTLY)
-        put_files_in_trash(k, ranges, count);
-    enum status status = STATUS_OK;
-    for (size_t i = 0; i < count; i++) {
-        const enum status dropped = drop_files_in(k, ranges[i], e);
-        status = dropped == STATUS_OK ? status : dropped;
-    }
-    trash_empty(k->trash);
-    return status;
-}
-
-/* ---- the rest ---- */
 
 static enum status rocks_checkpoint(struct kv *kv, const char *path, struct error *e)
 {

@@ -1,5 +1,5 @@
 /* kv_rocks_internal.h -- what the parts of RocksDB's databases share: kv_rocks.c (opening,
- * writing, rows by key), kv_rocks_walk.c (iterators), kv_rocks_compactions.c and
+ * writing, rows by key), kv_rocks_walk.c (iterators), kv_rocks_ingest.c, kv_rocks_compactions.c and
  * kv_rocks_levels.c. */
 
 #ifndef KV_KV_ROCKS_INTERNAL_H
@@ -14,6 +14,8 @@
 #include "kv/kv_rocks_starts.h"
 #include "kv/trash.h"
 #include "kv/wal_fill.h"
+
+#define ROCKS_INGEST_DIR "ingest" /* within the database's */
 
 struct kv_rocks {
     struct kv base;
@@ -64,6 +66,11 @@ void rocks_snapshots_init(struct kv_rocks *k);
 struct kv *rocks_snapshot(struct kv *kv, bool is_brief);
 /* Until the brief ones that are open now are closed. */
 void rocks_snapshots_wait(struct kv_rocks *k);
+
+/* The ingests' part of struct kv_ops. */
+enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct error *e);
+enum status rocks_give_back(struct kv *kv, const struct kv_range *ranges, size_t count,
+                            enum kv_pace pace, struct error *e);
 
 /* Fits the number and the size of further compactions to the free space. */
 void rocks_fit_compactions(struct kv_rocks *k);

@@ -5,7 +5,7 @@ libkv_a_SOURCES = \
 	%D%/disk.h %D%/disk.c %D%/kv.h %D%/kv.c %D%/kv_backend.h \
 	%D%/disk_real.c %D%/kv_rocks_options.h %D%/kv_rocks_options.c \
 	%D%/kv_rocks_internal.h %D%/kv_rocks.c %D%/kv_rocks_walk.c %D%/kv_rocks_snapshot.c \
-	%D%/kv_rocks_back.h %D%/kv_rocks_back.c %D%/kv_rocks_compactions.c %D%/kv_rocks_levels.c \
+	%D%/kv_rocks_back.h %D%/kv_rocks_back.c %D%/kv_rocks_compactions.c %D%/kv_rocks_levels.c %D%/kv_rocks_ingest.c \
 	%D%/kv_rocks_starts.h %D%/kv_rocks_starts.c %D%/wal_fill.h %D%/wal_fill.c \
 	%D%/trash.h %D%/trash.c %D%/kv_window.h %D%/kv_window.c %D%/kv_window_set.h %D%/kv_window_set.c %D%/kv_windows.h %D%/kv_windows.c \
 	%D%/tree.h %D%/tree.c %D%/kv_mem.h %D%/kv_mem_internal.h %D%/kv_mem.c %D%/kv_mem_disk.c \
