@@ -143,9 +143,11 @@ enum status kv_give_back(struct kv *kv, const struct kv_range *ranges, size_t co
 #define KV_LEVELS 7 /* RocksDB's default */
 #define KV_ONE_LEVEL_BYTES ((uint64_t)256 << 20) /* up to here a compaction rewrites all rows */
 #define KV_COMPACTION_BYTES ((uint64_t)768 << 20) /* beyond it, a file and those below it */
+#define KV_TIGHT_COMPACTION_BYTES ((uint64_t)128 << 20) /* the same on a nearly full disk */
 
 /* Asks for compactions that move each file one level down; at the last level tombstones go with
- * their rows. Does not wait for them. false: others are still under way, ask again. */
+ * their rows. Does not wait for them. false: others are still under way, ask again. By the thread
+ * that ingests. */
 bool kv_compact_step(struct kv *kv);
 /* What the largest of them would read. 0: all files are at the last level. */
 uint64_t kv_compaction_bytes(struct kv *kv);

@@ -26,6 +26,7 @@ bool rocks_compact_step(struct kv *kv)
     CHECK(!k->wal);
     if (rocks_property(k, "rocksdb.num-running-compactions") > 0)
         return false;
+    rocks_fit_compactions(k);
     char *text = NULL;
     rocksdb_suggest_compact_range(k->db, NULL, 0, NULL, 0, &text);
     rocksdb_free(text); /* a hint: what is wrong with the files is told by who needs them */

@@ -501,8 +501,8 @@ uint64_t purge_due_us(const struct shard *s);
 /* These three in the flush worker. UINT64_MAX: space is not watched; unknown: it cannot be told. */
 uint64_t shrink_free_space(const struct shard_options *o, uint64_t unknown);
 void shrink_hold(struct kv *kv, bool holds);
-/* Lets compactions run if there is room for them. false: there is none, and nothing has changed. */
-bool shrink_release(const struct shard_options *o, struct kv *kv, uint64_t live_bytes);
+/* Lets compactions run if there is room for their output. false: nothing has changed. */
+bool shrink_release(const struct shard_options *o, struct kv *kv, uint64_t output);
 
 void shrink_open(struct shard *s, uint64_t live_bytes);
 void shrink_flush_begins(struct shard *s);

@@ -2,9 +2,9 @@
  *
  * RocksDB compacts when new files arrive. After a large deletion none may arrive, and on a full
  * disk none can, so tombstones would stay above the rows that they delete. The node asks for
- * compactions, one level at a time, after the live data has halved, and for as long as the disk is
- * nearly full. Walks step over tombstones, so it also asks for one when there is a tombstone for
- * every other row: that writes no more than two rows for each deleted one.
+ * compactions, one level at a time, after the live data has halved, after deletions on a nearly
+ * full disk, and for as long as it is so. Walks step over tombstones, so it also asks for one when
+ * there is a tombstone for every other row: that writes no more than two rows for each deleted one.
  *
  * Only on a nearly full disk may their output reach into disk-reserve, and not while something else
  * fills it quickly. Where it would take the log's last room, all compactions are held.
@@ -61,27 +61,33 @@ void shrink_hold(struct kv *kv, bool holds)
 }
 
 /* Also where free space cannot be told: files would gather without end. */
-bool shrink_release(const struct shard_options *o, struct kv *kv, uint64_t live_bytes)
+bool shrink_release(const struct shard_options *o, struct kv *kv, uint64_t output)
 {
-    if (shrink_free_space(o, UINT64_MAX) < shard_compaction_room(o->disk_reserve, live_bytes))
+    if (shrink_free_space(o, UINT64_MAX) < shard_compaction_room(o->disk_reserve, output))
         return false;
     shrink_hold(kv, false);
     return true;
 }
 
-static enum shrink_step step(struct shrink_look *l, const struct shard_options *o)
+/* Of the largest compaction that is due, which reads input, and of those that it leads to. */
+static uint64_t output_after_release(const struct shrink_look *l, uint64_t input)
+{
+    return MIN(MIN(l->live_bytes, l->state_bytes), MAX(input, KV_TIGHT_COMPACTION_BYTES));
+}
+
+static enum shrink_step step(struct shrink_look *l, const struct shard_options *o, uint64_t input)
 {
     const bool is_filling = l->free_bytes < l->free_before - MIN(l->free_before, FILLING_BYTES);
     const bool is_stuck = l->is_short_of_space && !is_filling && l->live_bytes != UINT64_MAX;
     if (!is_stuck && !l->is_step_due)
         return SHRINK_LATER;
-    const uint64_t input = kv_compaction_bytes(l->kv), output = MIN(input, l->live_bytes);
+    const uint64_t output = MIN(input, l->live_bytes);
     if (input == 0)
         return SHRINK_COMPLETE;
     const uint64_t for_step =
         is_stuck ? room_for(o->disk_reserve, output) : o->disk_reserve + output;
     const uint64_t for_release =
-        shard_compaction_room(o->disk_reserve, MIN(l->live_bytes, l->state_bytes));
+        shard_compaction_room(o->disk_reserve, output_after_release(l, input));
     l->needed_bytes = MAX(for_step, for_release);
     if (l->free_bytes < l->needed_bytes)
         return is_stuck ? SHRINK_NO_ROOM : SHRINK_LATER;
@@ -99,9 +105,10 @@ static void look_work(struct job *job)
                  e.text);
     kv_stats(l->kv, &stats, NULL);
     l->state_bytes = stats.disk_bytes;
-    l->is_released = shrink_release(&s->o, l->kv, MIN(l->live_bytes, l->state_bytes));
+    const uint64_t input = kv_compaction_bytes(l->kv);
+    l->is_released = shrink_release(&s->o, l->kv, output_after_release(l, input));
     l->free_bytes = shrink_free_space(&s->o, 0); /* a compaction can wait */
-    l->step = stats.compactions_running == 0 ? step(l, &s->o) : SHRINK_LATER;
+    l->step = stats.compactions_running == 0 ? step(l, &s->o, input) : SHRINK_LATER;
 }
 
 /* --- in the data loop ------------------------------------------------------------------------- */
@@ -149,10 +156,11 @@ void shrink_flush_ended(struct shard *s, const struct flush *f)
     struct shrink *k = &s->shrink;
     const bool has_halved =
         f->live_bytes <= k->peak_bytes / 2 && k->peak_bytes - f->live_bytes >= DELETED_BYTES_MIN;
+    const bool is_short = f->is_short_of_space || s->space_own != SPACE_PLENTY;
     k->live_bytes = f->live_bytes;
     if (f->live_bytes == UINT64_MAX) {
         k->steps_left = 0;
-    } else if (has_halved) {
+    } else if (has_halved || (is_short && f->tombstones > 0)) {
         k->steps_left = KV_LEVELS - 1;
         k->peak_bytes = f->live_bytes;
     }

@@ -55,21 +55,21 @@ def state_mib(node: Node) -> int:
 
 
 @contextlib.contextmanager
-def node_on_small_disk() -> Iterator[tuple[Node, Client]]:
+def node_on_small_disk() -> Iterator[tuple[Node, Client, SmallDisk]]:
     if is_sanitized():
         raise Skipped("a sanitized node does not outrun RocksDB")
     cluster = Cluster(count=1, namespaces=False)
     node = cluster.nodes[0]
-    with SmallDisk(node.home, DISK_MIB), cluster:
+    with SmallDisk(node.home, DISK_MIB) as disk, cluster:
         cluster.form()
-        yield node, Client(node.address, STUCK_SECONDS)
+        yield node, Client(node.address, STUCK_SECONDS), disk
         cluster.check_logs()
 
 
 @needs_mounts
 def overwriting_at_full_speed_does_not_fill_the_disk() -> None:
     data, versions = range(DISK_MIB // 3), 4
-    with node_on_small_disk() as (node, client):
+    with node_on_small_disk() as (node, client, _):
         for version in range(versions):
             for mib in data:
                 assert write(client, mib, version), "%d MiB of data take %d for good" % (len(data), state_mib(node))
@@ -78,11 +78,12 @@ def overwriting_at_full_speed_does_not_fill_the_disk() -> None:
 
 @needs_mounts
 def a_disk_that_was_filled_at_full_speed_is_left_by_deleting() -> None:
-    with node_on_small_disk() as (node, client):
+    with node_on_small_disk() as (node, client, disk):
         filled = 0
         while write(client, filled, 0, seconds=10):
             filled += 1
         assert filled > DISK_MIB // 2, filled
+        disk.take(350)  # room only for the small compactions of a tight disk
         for mib in range(filled // 3):
             assert call_patiently(client, ["DEL", *keys_of(mib)], STUCK_SECONDS)
         again = range(filled // 6)

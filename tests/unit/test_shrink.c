@@ -181,6 +181,22 @@ static void a_full_disk_is_compacted_to_the_last_level_within_the_reserve(void *
     sw_clear(&w);
 }
 
+static void what_was_deleted_on_a_full_disk_goes_though_some_room_is_back(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    change(&w, "INCR", 0, KEYS);
+    be_nearly_full(&w, RESERVE_BYTES / 4 + 20000);
+    change(&w, "DEL", 0, 1);
+    kv_mem_disk_set_space(w.disk, 2 * RESERVE_BYTES);
+    w.space_own = SPACE_PLENTY;
+    w.status_due = true;
+    pass_seconds(&w, 10);
+    assert_int_equal(compactions, LEVELS);
+    sw_clear(&w);
+}
+
 static void no_compaction_races_with_what_fills_the_disk(void **state)
 {
     (void)state;
@@ -273,6 +289,7 @@ int main(void)
         cmocka_unit_test(tombstones_call_for_a_compaction_once_there_is_room),
         cmocka_unit_test(held_compactions_go_on_without_another_flush),
         cmocka_unit_test(a_full_disk_is_compacted_to_the_last_level_within_the_reserve),
+        cmocka_unit_test(what_was_deleted_on_a_full_disk_goes_though_some_room_is_back),
         cmocka_unit_test(no_compaction_races_with_what_fills_the_disk),
         cmocka_unit_test(a_snapshot_waits_for_a_look_at_the_compactions),
         cmocka_unit_test(a_flush_pauses_where_compactions_lack_room),
