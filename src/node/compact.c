@@ -35,7 +35,6 @@
 #include "kv/disk.h"
 
 #define RECLAIM_AGAIN_US UINT64_C(1000000) /* after there was no room */
-#define KEPT_SHARE 4 /* this part of disk-reserve stays free */
 #define PINNED_LOGS 8 /* times log-keep: so much stays for peers and the archive */
 #define ENTRY_OVERHEAD 64 /* bytes: row key, header, what the core keeps of it */
 #define LOOK_US UINT64_C(5000000)          /* between looks at whether anything is written; */
@@ -238,7 +237,7 @@ void compact_done(struct consensus *c)
 /* Bytes that may be written meanwhile. */
 static uint64_t room_to_reclaim(const struct consensus *c)
 {
-    const uint64_t kept = c->o.disk_reserve / KEPT_SHARE;
+    const uint64_t kept = c->o.disk_reserve / RESERVE_KEPT_SHARE;
     uint64_t free_bytes;
     struct error e;
     if (c->o.disk_reserve == 0 || disk_space(c->o.disk, c->o.dir, &free_bytes, &e) != STATUS_OK)

@@ -15,6 +15,7 @@
 #include "base/panic.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
+#include "node/space.h"
 #include "node/wire.h"
 
 #define RETRY_US ((uint64_t)1000000) /* after a full disk; */

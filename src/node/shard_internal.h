@@ -496,8 +496,6 @@ uint64_t purge_due_us(const struct shard *s);
 
 /* --- shrink.c --------------------------------------------------------------------------------- */
 
-#define RESERVE_KEPT_SHARE 4 /* this part of disk-reserve stays free of flushes and compactions */
-
 /* These three in the flush worker. UINT64_MAX: space is not watched; unknown: it cannot be told. */
 uint64_t shrink_free_space(const struct shard_options *o, uint64_t unknown);
 void shrink_hold(struct kv *kv, bool holds);

@@ -20,6 +20,7 @@
 #include "kv/disk.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
+#include "node/space.h"
 #include "node/wire.h"
 
 #define LOOK_US UINT64_C(500000)

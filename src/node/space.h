@@ -5,6 +5,9 @@
 
 #include "raft/raft.h"
 
+/* This part of disk-reserve stays free of flushes, and of compactions of state and log. */
+#define RESERVE_KEPT_SHARE 4
+
 struct consensus;
 struct wire_raft;
 
