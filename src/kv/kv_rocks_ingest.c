@@ -228,7 +228,7 @@ enum status rocks_give_back(struct kv *kv, const struct kv_range *ranges, size_t
     struct kv_rocks *k = rocks_of(kv);
     CHECK(k->trash != NULL);
     rocks_snapshots_wait(k);
-    if (pace == KV_GENTLY)
+    if (pace == KV_GENTLY && count > 0)
         put_files_in_trash(k, ranges, count);
     enum status status = STATUS_OK;
     for (size_t i = 0; i < count; i++) {
