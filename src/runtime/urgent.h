@@ -8,9 +8,13 @@
  * one a leader lost its leadership under large pipelines. */
 #define CONSENSUS_NICE (-10)
 #define LOG_NICE (-5)
-/* All readers together weigh half of one other thread, and a hot key's client waits less than half
- * as long beside them. Where they fill the processors, they read an eighth less for it. */
+/* All readers together weigh less than one other thread, and a hot key's client waits less than
+ * half as long beside them. But where other processes of the same scheduling group fill the
+ * processors, a thread this nice waits 5 to 12 ms for each row. So the first readers, which get
+ * every job while they are free, give way less: a few clients then read five times as fast. */
 #define READ_NICE 15
+#define FIRST_READERS 2
+#define FIRST_READ_NICE 7
 
 /* The calling thread goes before others from now on, where the system allows it (root,
  * CAP_SYS_NICE, or an RLIMIT_NICE of 30, which is LimitNICE=-10 of systemd); elsewhere it stays as

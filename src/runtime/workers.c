@@ -23,8 +23,7 @@
 static const struct {
     const char *name;
     int threads;
-    bool is_patient; /* patient_thread(), nicer by so much: */
-    int nicer;
+    bool is_patient; /* patient_thread() */
 } kinds[WORKERS] = {
     [WORKER_FLUSH] = {.name = "flush", .threads = 1},
     [WORKER_SNAPSHOT] = {.name = "snapshot", .threads = 1},
@@ -35,7 +34,7 @@ static const struct {
     [WORKER_REST] = {.name = "rest", .threads = 1},
     [WORKER_PURGE] = {.name = "purge", .threads = 1, .is_patient = true},
     [WORKER_LONG] = {.name = "long", .threads = LONG_READERS},
-    [WORKER_READ] = {.name = "read", .threads = READERS, .is_patient = true, .nicer = READ_NICE},
+    [WORKER_READ] = {.name = "read", .threads = READERS, .is_patient = true},
     [WORKER_ENTRY] = {.name = "entry", .threads = READERS, .is_patient = true},
 };
 
@@ -49,6 +48,7 @@ struct worker_thread {
     atomic_uint jobs; /* given and not yet run */
     struct mailbox *orders;
     enum worker worker;
+    int nicer;
     void (*after_job)(enum worker worker);
 };
 
@@ -75,7 +75,7 @@ static void *run(void *context)
 {
     struct worker_thread *t = context;
     if (kinds[t->worker].is_patient)
-        patient_thread(kinds[t->worker].nicer);
+        patient_thread(t->nicer);
     for (;;) {
         struct order order;
         if (mailbox_receive(t->orders, &order, 1) == 0) {
@@ -99,6 +99,8 @@ struct workers *workers_start(void (*after_job)(enum worker worker))
         w->first[worker] = t;
         for (int i = 0; i < kinds[worker].threads; i++, t++) {
             t->worker = worker;
+            if (worker == WORKER_READ)
+                t->nicer = i < FIRST_READERS ? FIRST_READ_NICE : READ_NICE;
             t->after_job = after_job;
             t->orders = mailbox_new_blocking(sizeof(struct order), JOBS_MAX + 1);
             thread_start(&t->id, kinds[worker].name, run, t);
@@ -150,7 +152,7 @@ void workers_client_free(struct workers_client *c)
     free(c);
 }
 
-/* Of the threads that a worker has, the one with the least to do. */
+/* Of the threads that a worker has, the first with the least to do. */
 static struct worker_thread *thread_of(struct workers *w, enum worker worker)
 {
     struct worker_thread *const first = w->first[worker], *best = first;

@@ -5,9 +5,11 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/resource.h>
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "runtime/urgent.h"
 #include "runtime/workers.h"
 
 #define JOBS 100
@@ -172,6 +174,37 @@ static void an_entry_does_not_wait_while_all_readers_are_busy(void **state)
     workers_free(w);
 }
 
+struct ranked {
+    struct patient patient;
+    int nice;
+};
+
+static void note_nice_and_wait(struct job *job)
+{
+    container_of(job, struct ranked, patient.job)->nice = getpriority(PRIO_PROCESS, 0);
+    wait_for_ever(job);
+}
+
+static void the_first_reads_give_way_less_than_further_ones(void **state)
+{
+    (void)state;
+    struct workers *w = workers_start(count_ended);
+    struct workers_client *client = workers_client_new(w);
+    const struct workers_port port = workers_client_port(client);
+    struct ranked reads[FIRST_READERS + 1];
+    for (size_t i = 0; i < ARRAY_COUNT(reads); i++) {
+        reads[i] = (struct ranked){.patient = {.job = {note_nice_and_wait, done}, .port = port}};
+        port.submit(port.context, WORKER_READ, &reads[i].patient.job);
+    }
+    workers_stop(w);
+    const int own = getpriority(PRIO_PROCESS, 0), nicest = 19;
+    for (size_t i = 0; i < FIRST_READERS; i++)
+        assert_int_equal(reads[i].nice, MIN(own + FIRST_READ_NICE, nicest));
+    assert_int_equal(reads[FIRST_READERS].nice, MIN(own + READ_NICE, nicest));
+    workers_client_free(client);
+    workers_free(w);
+}
+
 static void the_end_of_each_job_is_told(void **state)
 {
     (void)state;
@@ -201,6 +234,7 @@ int main(void)
         cmocka_unit_test(stopping_runs_what_is_queued_and_lets_it_be_completed),
         cmocka_unit_test(a_read_does_not_wait_for_another_that_takes_long),
         cmocka_unit_test(an_entry_does_not_wait_while_all_readers_are_busy),
+        cmocka_unit_test(the_first_reads_give_way_less_than_further_ones),
         cmocka_unit_test(the_end_of_each_job_is_told),
         cmocka_unit_test(stopping_ends_the_pauses_of_a_long_job),
     };
