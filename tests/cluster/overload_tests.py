@@ -98,11 +98,12 @@ def writers_that_find_no_room_take_turns():
 
 
 def reads_and_settings_go_on_while_writers_wait_for_a_flush():
-    with Cluster(1, namespaces=False, options=["--cache-size", "16mb", "--quorum-wait-ms", "60000"]) as cluster:
+    with Cluster(1, namespaces=False, options=["--cache-size", "16mb", "--quorum-wait-ms", "60000"], steady_disk=True) as cluster:
         node = cluster.nodes[0]
         disk = BadDisk(node)
         cluster.form()
         writer, other = Client(node.address, patience(60)), Client(node.address, patience(20))
+        exists = other.call("SCRIPT", "LOAD", "return redis.call('EXISTS', 'n')")
         disk.set(HANG, WRITE, "state")
         for count in range(160):
             writer.send("SET", count, bytes(100000))
@@ -111,12 +112,17 @@ def reads_and_settings_go_on_while_writers_wait_for_a_flush():
             assert writer.receive() == b"OK"
         else:
             raise AssertionError("the cache took more than its size")
+        script = Client(node.address, patience(60))
+        script.send("EVAL", "return redis.call(ARGV[1], 'n')", 0, "INCR")  # it begins as a read
+        assert not select.select([script.socket], [], [], 0.3)[0]
+        assert other.call("EVALSHA_RO", exists, 0) == 0
         assert other.call("CONFIG", "SET", "maxmemory", "1gb") == b"OK"
         assert other.call("CONFIG", "GET", "maxmemory") == [b"maxmemory", b"1073741824"]
         assert other.call("WATCH", count - 1) == b"OK"
         assert other.call("STRLEN", count - 1) == 100000
         disk.heal()
         assert writer.receive() == b"OK"
+        assert script.receive() == 1
         cluster.check_logs()
 
 

@@ -223,6 +223,30 @@ static void who_waits_for_room_gets_it_in_turn(void **state)
     close(closed);
 }
 
+static void readers_get_room_in_turn_and_before_writers(void **state)
+{
+    struct world *w = *state;
+    int reader, writer;
+    connect_one(w->server, &reader);
+    connect_one(w->server, &writer);
+    fake.room = 0;
+    assert_int_equal(send(writer, "DEL c\r\n", 7, 0), 7);
+    turn(w);
+    assert_int_equal(send(reader, "GET b\r\n", 7, 0), 7);
+    turn(w);
+    send_text(w, "GET a\r\n");
+    for (size_t n = 0; n < 3; n++) {
+        assert_int_equal(fake.count, n);
+        fake.room = 1;
+        turn(w);
+    }
+    check_call(0, READ, "GET b ");
+    check_call(1, READ, "GET a ");
+    check_call(2, WRITE, "DEL c ");
+    close(reader);
+    close(writer);
+}
+
 static void requests_in_flight_are_bounded(void **state)
 {
     struct world *w = *state;
@@ -1013,6 +1037,7 @@ int main(void)
         TEST(connections_do_not_wait_for_each_other),
         TEST(no_room_loses_and_doubles_nothing),
         TEST(who_waits_for_room_gets_it_in_turn),
+        TEST(readers_get_room_in_turn_and_before_writers),
         TEST(requests_in_flight_are_bounded),
         TEST(a_request_may_come_byte_by_byte),
         TEST(malformed_bytes_end_the_connection_behind_what_came_before),
