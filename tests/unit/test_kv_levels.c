@@ -80,6 +80,17 @@ static void assert_overwritten(struct kv *kv, unsigned number)
     buf_clear(&value);
 }
 
+static void assert_only_edges_are_left(struct kv *kv, unsigned last)
+{
+    char key[16];
+    struct buf value = {0};
+    struct error e;
+    assert_overwritten(kv, 0);
+    assert_overwritten(kv, last);
+    for (unsigned number = 1; number < last; number += ROWS_PER_FILE)
+        assert_int_equal(kv_get(kv, key_of(key, number), &value, &e), STATUS_NOT_FOUND);
+}
+
 static void level_0_is_compacted_with_all_files_between_its_keys(void **state)
 {
     (void)state;
@@ -114,6 +125,19 @@ static void a_flush_above_empty_levels_makes_no_compaction_of_the_whole_state(vo
     }
     assert_overwritten(kv, 0);
     assert_overwritten(kv, last);
+
+    /* The levels are empty again: spacers, a range over their key, and rows in one ingest. */
+    const struct kv_range all = {BYTES("0"), BYTES("1")};
+    struct rows edges = {0, last + 1, last, BYTES("new"), ""};
+    const struct kv_ingest file = {next_row, &edges, &all, 1};
+    MUST(kv_ingest(kv, &file, error));
+    for (int i = 0; kv_compaction_bytes(kv) > 0; i++) {
+        assert_in_range(i, 0, 6000);
+        assert_only_edges_are_left(kv, last);
+        kv_compact_step(kv);
+        usleep(10000);
+    }
+    assert_only_edges_are_left(kv, last);
     kv_close(kv);
     place_close(&place);
 }
