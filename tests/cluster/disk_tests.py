@@ -79,6 +79,9 @@ class SmallDisk:
     def __exit__(self, *exception):
         for _ in range(100):
             if run_quietly("umount", self.path):
+                with contextlib.suppress(OSError):  # a closed cluster could not remove a mount point, nor its parent
+                    os.rmdir(self.path)
+                    os.rmdir(os.path.dirname(self.path))
                 return False
             time.sleep(0.05)
         raise AssertionError("cannot umount " + self.path)
