@@ -18,7 +18,7 @@ libserver_a_SOURCES = \
 	%D%/state.c %D%/replicas.h %D%/replicas.c %D%/service.h %D%/service.c
 
 SERVER_TESTS = tests/unit/test_client_ask tests/unit/test_local tests/unit/test_config tests/unit/test_conn tests/unit/test_conn_output tests/unit/test_latency tests/unit/test_pubsub \
-	tests/unit/test_tracking tests/unit/test_sights tests/unit/test_stand_in tests/unit/test_io_threads
+	tests/unit/test_tracking tests/unit/test_sights tests/unit/test_stand_in tests/unit/test_io_threads tests/unit/test_pipeline
 SERVER_TEST_LIBS = libserver.a libpeer.a libtls.a libmachine.a libcommand.a libkeyspace.a libresp.a libkv.a libbase.a \
 	$(ROCKSDB_LIBS) $(LUA_LIBS) $(EVENT_LIBS) $(JEMALLOC_LIBS) $(OPENSSL_LIBS) $(CMOCKA_LIBS) -lm
 check_PROGRAMS += $(SERVER_TESTS)
@@ -96,6 +96,10 @@ tests_unit_test_local_LDADD = $(SERVER_TEST_LIBS)
 tests_unit_test_client_ask_SOURCES = tests/unit/test_client_ask.c $(CONN_WORLD)
 tests_unit_test_client_ask_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_client_ask_LDADD = $(SERVER_TEST_LIBS)
+
+tests_unit_test_pipeline_SOURCES = tests/unit/test_pipeline.c $(CONN_WORLD)
+tests_unit_test_pipeline_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
+tests_unit_test_pipeline_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_pubsub_SOURCES = tests/unit/test_pubsub.c $(CONN_WORLD)
 tests_unit_test_pubsub_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)

@@ -122,6 +122,8 @@ static void take_stamps(struct slot *slot)
         is_good = session_watch(&c->session, &watch);
     }
     keyspace_look_end(k, has_begun);
+    if (slot->is_silent)
+        return;
     if (is_good)
         resp_simple(&c->out, BYTES("OK"));
     else
