@@ -173,7 +173,8 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
     if (slot->kind != SLOT_COMMAND)
         finish_special(slot, reply);
     dispatch_account(slot, reply);
-    if (c->session.secrets.size > 0 && slot->info->op == OP_EXEC)
+    /* Within MULTI they are those of the next transaction. */
+    if (c->session.secrets.size > 0 && slot->info->op == OP_EXEC && !c->session.in_multi)
         session_forget_secrets(&c->session);
     const bool was_write = slot->flight == FLIGHT_WRITE;
     slot_complete(slot);

@@ -17,10 +17,22 @@ static void watch_obeys_client_reply(void **state)
     assert_int_equal(w->conn->session.watch_count, 1);
 }
 
+static void a_queued_password_outlasts_the_transaction_before(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "MULTI\r\nDEL a\r\nEXEC\r\nMULTI\r\nAUTH secret\r\nEXEC\r\n");
+    fake_answer(w->server, 0, "*1\r\n:0\r\n");
+    turn(w);
+    assert_true(w->conn->session.secrets.size > 0);
+    fake_answer(w->server, 1, "*1\r\n+OK\r\n");
+    assert_int_equal(w->conn->session.secrets.size, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(watch_obeys_client_reply),
+        TEST(a_queued_password_outlasts_the_transaction_before),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
