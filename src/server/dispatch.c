@@ -205,6 +205,29 @@ enum dispatch dispatch_write(struct incoming *in, const struct request *request)
 
 /* --- order ------------------------------------------------------------------------------------ */
 
+static bool publishes(uint32_t flags)
+{
+    return (flags & CMD_PUBSUB) != 0 && (flags & CMD_MAY_REPLICATE) != 0;
+}
+
+/* ACL SETUSER or DELUSER. Another word that equals the name costs a round trip, no more. */
+static bool changes_own_user(const struct incoming *in)
+{
+    if (!(in->command->flags & CMD_ADMIN) || !(in->command->flags & CMD_WRITE))
+        return false;
+    const struct acl_user *user = conn_user(in->conn);
+    for (uint32_t i = 2; user != NULL && i < in->arg_count; i++)
+        if (bytes_equal(in->parsed[i], user->name))
+            return true;
+    return false;
+}
+
+bool dispatch_makes_exec_a_barrier(const struct incoming *in)
+{
+    const uint32_t flags = in->command->flags;
+    return flags & CMD_LOCAL ? !publishes(flags) : changes_own_user(in);
+}
+
 enum dispatch dispatch_barrier(struct incoming *in)
 {
     return in->conn->slot_count > 0 ? DISPATCH_LATER : DISPATCH_TAKEN;
@@ -499,11 +522,6 @@ const char *dispatch_moves(struct slot *slot)
     return refusal_lacks_space(s, CMD_WRITE | CMD_DENY_OOM) ? refusal_space(s) : NULL;
 }
 
-static bool publishes(uint32_t flags)
-{
-    return (flags & CMD_PUBSUB) != 0 && (flags & CMD_MAY_REPLICATE) != 0;
-}
-
 /* A command of its own, outside of MULTI. */
 static enum dispatch dispatch_plain(struct incoming *in)
 {
@@ -521,7 +539,7 @@ static enum dispatch dispatch_plain(struct incoming *in)
     if (flags & CMD_TRY_READ)
         return dispatch_script(in);
     struct request request = dispatch_as_request(in, in->conn->session.db);
-    const bool is_barrier = (flags & (CMD_BARRIER | CMD_BLOCKING)) != 0;
+    const bool is_barrier = (flags & (CMD_BARRIER | CMD_BLOCKING)) != 0 || changes_own_user(in);
     if (is_barrier) {
         const enum dispatch outcome = dispatch_barrier(in);
         if (outcome != DISPATCH_TAKEN)

@@ -39,6 +39,9 @@ enum dispatch dispatch_route(struct incoming *in, const struct request *request,
 
 enum dispatch dispatch_write(struct incoming *in, const struct request *request);
 
+/* Of a queued command: it may use or change what other requests are dispatched by. */
+bool dispatch_makes_exec_a_barrier(const struct incoming *in);
+
 /* All before it has been answered, or LATER. */
 enum dispatch dispatch_barrier(struct incoming *in);
 

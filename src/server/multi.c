@@ -34,6 +34,7 @@ enum dispatch multi_queue(struct incoming *in)
         return dispatch_reject(in,
                                "ERR a transaction may have 1048576 commands that take 1 GiB, not "
                                "more; it is discarded");
+    session->runs_alone |= dispatch_makes_exec_a_barrier(in);
     int64_t db;
     if (strcmp(in->info->name, "select") == 0 && bytes_to_int64(in->parsed[1], &db) && db >= 0 &&
         (uint64_t)db < in->conn->server->settings->databases)
@@ -98,7 +99,7 @@ static enum dispatch dispatch_exec(struct incoming *in)
     struct request request;
     session_exec_request(session, &in->conn->server->arena, &request);
     request.flags |= session->imports ? REQUEST_IMPORTED : 0;
-    const bool is_barrier = session->watch_count > 0 || session->flags_any & CMD_LOCAL;
+    const bool is_barrier = session->watch_count > 0 || session->runs_alone;
     enum dispatch outcome = is_barrier ? dispatch_barrier(in) : DISPATCH_TAKEN;
     if (outcome != DISPATCH_TAKEN)
         return outcome;

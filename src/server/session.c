@@ -63,6 +63,7 @@ void session_multi_begin(struct session *s)
     s->multi_db = s->db;
     s->flags_any = 0;
     s->only_reads = true;
+    s->runs_alone = false;
     session_forget_secrets(s);
 }
 

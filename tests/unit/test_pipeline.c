@@ -28,11 +28,36 @@ static void a_queued_password_outlasts_the_transaction_before(void **state)
     assert_int_equal(w->conn->session.secrets.size, 0);
 }
 
+static void only_a_change_of_its_own_user_holds_a_pipeline_up(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "ACL SETUSER a on\r\nACL SETUSER b on\r\nACL SETUSER default +del\r\nDEL k\r\n");
+    assert_int_equal(fake.count, 2);
+    fake_answer(w->server, 0, "+OK\r\n");
+    fake_answer(w->server, 1, "+OK\r\n");
+    turn(w);
+    assert_int_equal(fake.count, 3);
+    fake_answer(w->server, 2, "+OK\r\n");
+    turn(w);
+    assert_string_equal(fake_words(3), "DEL k ");
+}
+
+static void transactions_that_publish_are_pipelined(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "MULTI\r\nPUBLISH c 1\r\nEXEC\r\nMULTI\r\nSPUBLISH c 2\r\nEXEC\r\n");
+    assert_int_equal(fake.count, 2);
+    send_text(w, "MULTI\r\nPUBLISH c 3\r\nSELECT 1\r\nEXEC\r\n");
+    assert_int_equal(fake.count, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(watch_obeys_client_reply),
         TEST(a_queued_password_outlasts_the_transaction_before),
+        TEST(only_a_change_of_its_own_user_holds_a_pipeline_up),
+        TEST(transactions_that_publish_are_pipelined),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
