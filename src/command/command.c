@@ -25,6 +25,16 @@ bool command_reads(const struct command *c, const struct bytes *args, uint32_t a
     return true;
 }
 
+bool command_may_block(const struct command *c, const struct bytes *args, uint32_t arg_count)
+{
+    if (!c->blocks_by_option)
+        return (c->flags & CMD_BLOCKING) != 0;
+    for (uint32_t i = 1; i < arg_count; i++)
+        if (bytes_equal_nocase_string(args[i], "block"))
+            return true;
+    return false;
+}
+
 bool command_is_passed_on(const struct command *c)
 {
     const uint32_t of_operators = CMD_ADMIN | CMD_NO_SCRIPT; /* PFDEBUG is CMD_ADMIN, too */

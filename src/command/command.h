@@ -154,6 +154,7 @@ struct command {
     uint8_t write_walks;       /* a write that no read is like: with so many arguments or more it
                                   is rehearsed itself, if its keys are small. 0: never */
     bool has_patterns;         /* an argument with a '*' makes it read keys that it does not name */
+    bool blocks_by_option;     /* CMD_BLOCKING, but it never waits without BLOCK */
     const char *group;         /* "string", "generic", "connection" ... */
     const char *since, *complexity, *summary;
     const char *tips;          /* apart by spaces; NULL: none */
@@ -200,6 +201,9 @@ const uint64_t *acl_category_members(size_t n);
 
 /* Whether it runs on the read path: it is CMD_READ, or CMD_STORE_OPTION without the option. */
 bool command_reads(const struct command *c, const struct bytes *args, uint32_t arg_count);
+
+/* Whether it is CMD_BLOCKING and, if that is an option, has an argument BLOCK. */
+bool command_may_block(const struct command *c, const struct bytes *args, uint32_t arg_count);
 
 /* Whether a server may write it into its AOF or send it to replicas; but for SELECT and MULTI. */
 bool command_is_passed_on(const struct command *c);

@@ -523,12 +523,12 @@ static void xread(struct exec *x)
 
 const struct command stream_read_commands[] = {
     {.name = "xread", .run = xread, .arity = -4, .flags = CMD_READ | CMD_BLOCKING |
-         CMD_MOVABLE_KEYS, .walks = true,
+         CMD_MOVABLE_KEYS, .walks = true, .blocks_by_option = true,
      .keys = {KEY_WORD("STREAMS", 1, -1, 2, KEY_RO | KEY_ACCESS)},
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(N)",
      .summary = "New entries of streams; may wait for them."},
     {.name = "xreadgroup", .run = xread, .arity = -7, .flags = CMD_WRITE | CMD_BLOCKING |
-         CMD_MOVABLE_KEYS,
+         CMD_MOVABLE_KEYS, .blocks_by_option = true,
      .keys = {KEY_WORD("STREAMS", 4, -1, 2, KEY_RO | KEY_ACCESS)},
      .probe = stream_probe_delivery,
      .write_walks = 1,

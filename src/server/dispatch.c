@@ -483,11 +483,6 @@ static void add_client(struct incoming *in, struct request *request)
     request_append(request, REQUEST_CLIENT, bytes_of(id, sizeof(id)), &in->conn->server->arena);
 }
 
-static bool is_waiting_write(uint32_t flags)
-{
-    return (flags & CMD_BLOCKING) != 0 && (flags & CMD_WRITE) != 0;
-}
-
 /* A script that may write: as a read first, and what follows it is a read, too: if it moves to the
  * log, they go with it. In the log at once when it is known to write (§3.4 step 2). */
 static enum dispatch dispatch_script(struct incoming *in)
@@ -539,13 +534,14 @@ static enum dispatch dispatch_plain(struct incoming *in)
     if (flags & CMD_TRY_READ)
         return dispatch_script(in);
     struct request request = dispatch_as_request(in, in->conn->session.db);
-    const bool is_barrier = (flags & (CMD_BARRIER | CMD_BLOCKING)) != 0 || changes_own_user(in);
+    const bool may_block = command_may_block(in->command, in->parsed, in->arg_count);
+    const bool is_barrier = (flags & CMD_BARRIER) != 0 || may_block || changes_own_user(in);
     if (is_barrier) {
         const enum dispatch outcome = dispatch_barrier(in);
         if (outcome != DISPATCH_TAKEN)
             return outcome;
     }
-    if (is_waiting_write(flags))
+    if (may_block && (flags & CMD_WRITE))
         add_client(in, &request);
     enum dispatch outcome;
     if (!in->conn->session.is_authenticated && is_judged_later(in, in->command))

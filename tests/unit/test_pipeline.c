@@ -51,6 +51,28 @@ static void transactions_that_publish_are_pipelined(void **state)
     assert_int_equal(fake.count, 2);
 }
 
+static void client_reply_and_caching_wait_for_nothing(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "CLIENT TRACKING ON OPTIN\r\nGET a\r\nCLIENT CACHING YES\r\nGET b\r\n"
+                 "CLIENT REPLY SKIP\r\nGET c\r\nGET d\r\n");
+    assert_int_equal(fake.count, 4);
+    for (size_t n = 0; n < 4; n++) {
+        assert_int_equal(container_of(fake.calls[n].slot, struct slot, shard)->caching, n == 1);
+        fake_answer(w->server, n, n == 2 ? "+skipped\r\n" : "+v\r\n");
+    }
+    assert_string_equal(received(w), "+OK\r\n+v\r\n+OK\r\n+v\r\n+v\r\n");
+}
+
+static void stream_reads_run_alone_only_with_block(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "XREADGROUP GROUP g c STREAMS s >\r\nXREAD STREAMS s 0\r\nXACK s g 1\r\n"
+                 "XREAD Block 0 STREAMS s 0\r\n");
+    assert_int_equal(fake.count, 3);
+    assert_string_equal(fake_words(0), "XREADGROUP GROUP g c STREAMS s > ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -58,6 +80,8 @@ int main(void)
         TEST(a_queued_password_outlasts_the_transaction_before),
         TEST(only_a_change_of_its_own_user_holds_a_pipeline_up),
         TEST(transactions_that_publish_are_pipelined),
+        TEST(client_reply_and_caching_wait_for_nothing),
+        TEST(stream_reads_run_alone_only_with_block),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
