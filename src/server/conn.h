@@ -29,6 +29,7 @@
 
 #define CONN_SLOTS_MAX 1024                   /* requests in flight of one connection */
 #define CONN_REQUESTS_PER_TURN 1024           /* of one connection: others have their turn, too */
+#define CONN_RIDES_MAX (3 * CONN_SLOTS_MAX)   /* reads in the log behind its last write */
 #define CONN_UNSENT_MAX ((size_t)256 << 20)   /* bytes: no more requests are taken while above */
 /* Bytes of one read: with more, clients that stop in the middle of a request hold too much. */
 #define CONN_READ_SIZE ((size_t)64 * 1024)
@@ -103,6 +104,7 @@ struct conn {
     size_t request_bytes; /* of the request that is being dispatched, which may not be in in */
     struct slot *first, *last;
     uint32_t slot_count, reads_in_flight, writes_in_flight;
+    uint32_t rides;       /* dispatch_ride(): since its last write */
     struct slot *blocked; /* the one that waits for others (BLPOP, WAIT ...), alone; NULL: none */
 
     struct conn *next_of_id; /* in server.conns_by_id */

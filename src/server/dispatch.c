@@ -179,7 +179,7 @@ static enum dispatch dispatch_read(struct incoming *in, struct request *request)
     struct server *s = c->server;
     if (c->writes_in_flight > 0) /* it must see them: it rides behind them, and behind reads that
                                     follow a script there (§3.4 step 2) */
-        return dispatch_write(in, request);
+        return dispatch_ride(in, request);
     if (!shard_has_read_room(s->shard))
         return dispatch_no_room(in, LINE_OF_READERS);
     CHECK(s->hold_count < HOLDS_MAX);
@@ -190,7 +190,7 @@ static enum dispatch dispatch_read(struct incoming *in, struct request *request)
     return DISPATCH_TAKEN;
 }
 
-enum dispatch dispatch_write(struct incoming *in, const struct request *request)
+static enum dispatch add_to_log(struct incoming *in, const struct request *request)
 {
     struct conn *c = in->conn;
     if (c->reads_in_flight > 0) /* they must not see it */
@@ -201,6 +201,21 @@ enum dispatch dispatch_write(struct incoming *in, const struct request *request)
         return dispatch_no_room(in, LINE_OF_WRITERS); /* the held reads do not ride then */
     release_holds(c, route_write);
     return dispatch_route(in, request, route_write);
+}
+
+enum dispatch dispatch_write(struct incoming *in, const struct request *request)
+{
+    in->conn->rides = 0;
+    return add_to_log(in, request);
+}
+
+enum dispatch dispatch_ride(struct incoming *in, const struct request *request)
+{
+    if (in->conn->rides >= CONN_RIDES_MAX)
+        return DISPATCH_LATER;
+    const enum dispatch outcome = add_to_log(in, request);
+    in->conn->rides += outcome == DISPATCH_TAKEN;
+    return outcome;
 }
 
 /* --- order ------------------------------------------------------------------------------------ */

@@ -39,6 +39,10 @@ enum dispatch dispatch_route(struct incoming *in, const struct request *request,
 
 enum dispatch dispatch_write(struct incoming *in, const struct request *request);
 
+/* A read behind requests in the log. The next one has to follow it there, so a connection that is
+ * never idle would sync all its reads. After CONN_RIDES_MAX they wait until none is in the log. */
+enum dispatch dispatch_ride(struct incoming *in, const struct request *request);
+
 /* Of a queued command: it may use or change what other requests are dispatched by. */
 bool dispatch_makes_exec_a_barrier(const struct incoming *in);
 

@@ -105,10 +105,12 @@ static enum dispatch dispatch_exec(struct incoming *in)
         return outcome;
     if (has_missed_change(in->conn)) /* all earlier replies of the connection are made: a barrier */
         return exec_nothing(in, true);
-    if (session->only_reads && session->watch_count == 0 && in->conn->writes_in_flight == 0)
-        outcome = dispatch_route(in, &request, route_read);
-    else
+    if (!session->only_reads || session->watch_count > 0)
         outcome = dispatch_write(in, &request);
+    else if (in->conn->writes_in_flight > 0)
+        outcome = dispatch_ride(in, &request);
+    else
+        outcome = dispatch_route(in, &request, route_read);
     if (is_barrier)
         outcome = dispatch_alone(in, outcome);
     if (outcome == DISPATCH_TAKEN)

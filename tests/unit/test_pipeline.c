@@ -73,6 +73,34 @@ static void stream_reads_run_alone_only_with_block(void **state)
     assert_string_equal(fake_words(0), "XREADGROUP GROUP g c STREAMS s > ");
 }
 
+/* Each read is sent before the last one is answered, so some request is always in the log. */
+static void check_reads_leave_the_log(struct world *w, const char *read)
+{
+    send_text(w, "DEL k\r\n");
+    for (size_t n = 0; n <= CONN_RIDES_MAX; n++) {
+        send_text(w, read);
+        assert_false(fake.calls[n].is_read);
+        fake_answer(w->server, n, ":0\r\n");
+        received(w);
+    }
+    turn(w);
+    assert_true(fake.calls[CONN_RIDES_MAX + 1].is_read);
+    send_text(w, "DEL k\r\nGET k\r\n");
+    fake_answer(w->server, CONN_RIDES_MAX + 1, ":0\r\n");
+    turn(w);
+    assert_int_equal(fake.count, CONN_RIDES_MAX + 4); /* behind a write they ride again */
+}
+
+static void endless_reads_behind_one_write_leave_the_log(void **state)
+{
+    check_reads_leave_the_log(*state, "GET k\r\n");
+}
+
+static void endless_reading_transactions_leave_the_log(void **state)
+{
+    check_reads_leave_the_log(*state, "MULTI\r\nGET k\r\nEXEC\r\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -82,6 +110,8 @@ int main(void)
         TEST(transactions_that_publish_are_pipelined),
         TEST(client_reply_and_caching_wait_for_nothing),
         TEST(stream_reads_run_alone_only_with_block),
+        TEST(endless_reads_behind_one_write_leave_the_log),
+        TEST(endless_reading_transactions_leave_the_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
