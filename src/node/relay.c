@@ -44,7 +44,7 @@ void relay_flush(struct shard *s)
     const struct consensus_mail mail = {
         .kind = MAIL_RELAY,
         .node = relay->out_to,
-        .index = s->applied_index,
+        .index = s->applied_index + (s->applying != NULL), /* its writes may be announced */
         .block = block_new(buf_bytes(&relay->out)),
     };
     if (!shard_mail(s, &mail)) { /* later, under a later stamp, which promises less */

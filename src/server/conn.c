@@ -19,6 +19,7 @@
 #include "server/pending.h"
 #include "server/server.h"
 #include "server/feed.h"
+#include "server/postponed.h"
 #include "server/rdb_transfer.h"
 #include "server/steps.h"
 
@@ -123,6 +124,7 @@ void conns_reap(struct server *s)
         intake_note(c);
         outlet_release(c);
         buf_clear(&c->pushes);
+        buf_clear(&c->postponed);
         buf_clear(&c->watching);
         buf_clear(&c->settings);
         resp_reader_clear(&c->reader);
@@ -145,6 +147,17 @@ void conn_finish(struct conn *c)
 {
     c->state = MAX(c->state, CONN_CLOSING);
     conn_make_ready(c);
+}
+
+void conn_lose(struct conn *c)
+{
+    if (!postponed_any(c)) {
+        conn_close(c, "closed by client");
+        return;
+    }
+    buf_reset(&c->out);
+    conn_watch_room(c, false);
+    conn_finish(c);
 }
 
 void conn_make_ready(struct conn *c)
@@ -195,7 +208,7 @@ size_t conn_memory(const struct conn *c)
         subscriptions += c->subscriber.counts[kind];
     const size_t tls = c->stream.tls == NULL ? 0 : TLS_MEMORY;
     return sizeof(*c) + tls + c->in.capacity + c->out.capacity + c->pushes.capacity +
-           session->queue.capacity + session->secrets.capacity +
+           c->postponed.capacity + session->queue.capacity + session->secrets.capacity +
            session->queue_capacity * sizeof(*session->ends) +
            session->watch_capacity * sizeof(*session->watches) +
            subscriptions * sizeof(struct subscription);
@@ -303,7 +316,7 @@ static size_t read_some(struct conn *c, void *to, size_t size)
 {
     const ssize_t got = stream_read(&c->stream, to, size);
     if (got == STREAM_BROKEN)
-        conn_close(c, "closed by client");
+        conn_lose(c);
     else if (got == STREAM_ENDED)
         c->has_ended = true;
     if (got <= 0)
@@ -570,7 +583,7 @@ void conns_cron(struct server *s)
         }
         const bool is_unread = (c->blocked != NULL || c->has_ended) && !c->reads_enabled;
         if (is_unread && conn_socket_has_failed(c)) {
-            conn_close(c, "closed by client");
+            conn_lose(c);
             continue;
         }
         if (c->out.size > 0)

@@ -68,6 +68,7 @@ struct slot {
     size_t reply_from;       /* where its reply begins in slot_out() */
     uint8_t kind, flight, protocol;
     bool is_done, is_silent;
+    bool is_postponed;       /* it runs when it is the first (postponed.h) */
     bool caching;            /* CLIENT CACHING was said just before it */
 };
 
@@ -99,6 +100,7 @@ struct conn {
 
     struct buf in, out;
     struct buf pushes; /* made while one of its replies was: they follow it */
+    struct buf postponed; /* the requests of such slots, encoded, oldest first */
     struct resp_reader reader;
     size_t missing; /* bytes of in without which there is no point in parsing */
     size_t request_bytes; /* of the request that is being dispatched, which may not be in in */
@@ -154,6 +156,8 @@ void conn_close(struct conn *c, const char *why);
 void conns_close(struct server *s); /* all of them, at the end */
 /* No more requests; closes when all replies are sent. */
 void conn_finish(struct conn *c);
+/* Its socket is broken. Writes in flight go on, so it stays for the messages between them. */
+void conn_lose(struct conn *c);
 /* It has something to do: bytes unparsed that may go on. */
 void conn_make_ready(struct conn *c);
 /* Bytes that are no reply (MONITOR, messages, invalidations): at once, or behind the reply that is

@@ -80,7 +80,7 @@ static void conn_send(struct conn *c)
             return;
     }
     if (!write_output(c)) {
-        conn_close(c, "closed by client");
+        conn_lose(c);
         return;
     }
     if (c->out.size == 0 && c->transfer != NULL && !rdb_transfer_feed(c)) {

@@ -9,6 +9,7 @@
 #include "server/judge.h"
 #include "server/local.h"
 #include "server/pause.h"
+#include "server/postponed.h"
 #include "server/refusal.h"
 #include "server/route.h"
 
@@ -513,6 +514,8 @@ static enum dispatch dispatch_script(struct incoming *in)
         request.flags |= REQUEST_READ;
         return dispatch_read(in, &request);
     }
+    if (postponed_any(c) && machine_script_may_publish(m, in->command, &request))
+        return DISPATCH_LATER;
     request.flags &= REQUEST_OF_SESSION;
     pubsub_add_audience(s, in->command, &request);
     if (way == SCRIPT_TO_LOG) {
@@ -543,6 +546,8 @@ static enum dispatch dispatch_plain(struct incoming *in)
         in->conn->server->run.asked_us = in->conn->server->now_us;
         if (needs_nothing || (in->info->local != NULL && in->info->local->at_once))
             return dispatch_now(in);
+        if (publishes(flags) && postponed_add(in))
+            return DISPATCH_TAKEN;
         const enum dispatch outcome = dispatch_barrier(in);
         return outcome == DISPATCH_TAKEN ? dispatch_alone(in, dispatch_now(in)) : outcome;
     }

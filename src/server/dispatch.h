@@ -6,6 +6,7 @@
  *   read               held until the turn's parsing   reads
  *                      ends, then read batch
  *   write              log batch                       writes, reads that ride in the log batch
+ *   message            when all before it is answered  reads, writes (postponed.h)
  *   barrier            when all before it is answered  nothing
  */
 

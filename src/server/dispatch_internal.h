@@ -1,4 +1,4 @@
-/* dispatch_internal.h -- what dispatch.c and multi.c share. */
+/* dispatch_internal.h -- what dispatch.c, multi.c and postponed.c share. */
 
 #ifndef SERVER_DISPATCH_INTERNAL_H
 #define SERVER_DISPATCH_INTERNAL_H

@@ -15,7 +15,7 @@ libserver_a_SOURCES = \
 	%D%/cluster_secret.h %D%/cluster_secret.c %D%/node.h %D%/node.c %D%/memory.c %D%/server.h %D%/server.c \
 	%D%/hot_keys.h %D%/hot_keys.c %D%/local_hot_keys.c \
 	%D%/command_log.h %D%/command_log.c %D%/local_command_log.c \
-	%D%/state.c %D%/replicas.h %D%/replicas.c %D%/service.h %D%/service.c
+	%D%/postponed.h %D%/postponed.c %D%/state.c %D%/replicas.h %D%/replicas.c %D%/service.h %D%/service.c
 
 SERVER_TESTS = tests/unit/test_client_ask tests/unit/test_local tests/unit/test_config tests/unit/test_conn tests/unit/test_conn_output tests/unit/test_latency tests/unit/test_pubsub \
 	tests/unit/test_tracking tests/unit/test_sights tests/unit/test_stand_in tests/unit/test_io_threads tests/unit/test_pipeline

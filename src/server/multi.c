@@ -4,6 +4,7 @@
 
 #include "base/panic.h"
 #include "server/local.h"
+#include "server/postponed.h"
 #include "server/refusal.h"
 
 /* Then Redis queues nothing any more, be it a read: a queue takes memory too. */
@@ -96,6 +97,8 @@ static enum dispatch dispatch_exec(struct incoming *in)
         session_multi_end(session);
         return dispatch_error(in, bytes_from_string(refusal_room(in->conn->server)));
     }
+    if (postponed_any(in->conn) && (session->flags_any & (CMD_PUBSUB | CMD_TRY_READ)))
+        return DISPATCH_LATER;
     struct request request;
     session_exec_request(session, &in->conn->server->arena, &request);
     request.flags |= session->imports ? REQUEST_IMPORTED : 0;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "base/panic.h"
 #include "server/pending.h"
+#include "server/postponed.h"
 #include "server/server.h"
 
 #define SLOT_MEMORY_KEPT 1024 /* bytes of reply memory that a free slot keeps */
@@ -30,7 +31,7 @@ struct slot *slot_push(struct conn *c, struct command_info *info)
     slot->kind = SLOT_COMMAND;
     slot->flight = FLIGHT_NONE;
     slot->protocol = session->protocol;
-    slot->is_done = false;
+    slot->is_done = slot->is_postponed = false;
     slot->is_silent = session->is_silent || session->skips_next;
     session->skips_next = false;
     slot->caching = c->tracker.caching;
@@ -148,8 +149,12 @@ void slot_complete(struct slot *slot)
     else if (slot->flight == FLIGHT_WRITE)
         c->writes_in_flight--;
     slot->flight = FLIGHT_NONE;
-    while (c->first != NULL && c->first->is_done) {
+    while (c->first != NULL && (c->first->is_done || c->first->is_postponed)) {
         struct slot *head = c->first;
+        if (head->is_postponed) {
+            postponed_run(head);
+            take_pushes(head);
+        }
         if (head->reply.size > 0)
             buf_append_bytes(&c->out, buf_bytes(&head->reply));
         slot_unlink(head);

@@ -3,6 +3,8 @@
 
 #include "test.h"
 
+#include <unistd.h>
+
 #include "conn_world.h"
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -101,6 +103,72 @@ static void endless_reading_transactions_leave_the_log(void **state)
     check_reads_leave_the_log(*state, "MULTI\r\nGET k\r\nEXEC\r\n");
 }
 
+static void a_message_waits_for_earlier_requests_and_holds_up_no_later_ones(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "DEL a\r\nPUBLISH c 1\r\nDEL b\r\nSPUBLISH c 2\r\nPUBLISH c 3\r\nPING\r\n");
+    assert_int_equal(fake.count, 2);
+    assert_int_equal(w->server->pubsub.published, 0);
+    fake_answer(w->server, 0, ":1\r\n");
+    assert_int_equal(w->server->pubsub.published, 1);
+    fake_answer(w->server, 1, "-UNCERTAIN\r\n");
+    assert_string_equal(received(w), ":1\r\n:0\r\n-UNCERTAIN\r\n:0\r\n:0\r\n+PONG\r\n");
+    assert_int_equal(w->conn->postponed.capacity, 0);
+}
+
+static void a_transaction_that_publishes_waits_for_earlier_messages(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "DEL a\r\nPUBLISH c 1\r\nMULTI\r\nPUBLISH c 2\r\nEXEC\r\n");
+    assert_int_equal(fake.count, 1);
+    fake_answer(w->server, 0, ":1\r\n");
+    turn(w);
+    assert_int_equal(fake.count, 2);
+}
+
+static void messages_between_writes_outlast_their_client(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "PING\r\nDEL a\r\nPUBLISH c a\r\nDEL b\r\nPUBLISH c b\r\n");
+    close(w->client); /* with bytes unread: a reset */
+    w->client = -1;
+    turn(w);
+    for (size_t n = 0; n < 2; n++) {
+        assert_int_equal(w->server->conn_count, 1);
+        fake_answer(w->server, n, ":1\r\n");
+        turn(w);
+    }
+    assert_int_equal(w->server->pubsub.published, 2);
+    assert_int_equal(w->server->conn_count, 0);
+}
+
+static void a_postponed_message_is_judged_again(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "DEL a\r\nPUBLISH c 1\r\n");
+    w->conn->session.user = 99; /* as one that was deleted */
+    fake_answer(w->server, 0, ":1\r\n");
+    assert_non_null(strstr(received(w), "-NOPERM"));
+    assert_int_equal(w->server->pubsub.published, 0);
+}
+
+static void postponed_messages_are_bounded(void **state)
+{
+    struct world *w = *state;
+    struct buf text = {0};
+    for (int i = 0; i < 10; i++)
+        buf_printf(&text, "DEL k\r\nPUBLISH c %010000d\r\n", i);
+    send_bytes(w, buf_bytes(&text));
+    buf_clear(&text);
+    turn(w);
+    assert_int_equal(fake.count, 7);
+    for (size_t n = 0; n < 10; n++) {
+        fake_answer(w->server, n, ":1\r\n");
+        turn(w);
+    }
+    assert_int_equal(w->server->pubsub.published, 10);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -112,6 +180,11 @@ int main(void)
         TEST(stream_reads_run_alone_only_with_block),
         TEST(endless_reads_behind_one_write_leave_the_log),
         TEST(endless_reading_transactions_leave_the_log),
+        TEST(a_message_waits_for_earlier_requests_and_holds_up_no_later_ones),
+        TEST(a_transaction_that_publishes_waits_for_earlier_messages),
+        TEST(messages_between_writes_outlast_their_client),
+        TEST(a_postponed_message_is_judged_again),
+        TEST(postponed_messages_are_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

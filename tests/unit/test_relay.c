@@ -211,6 +211,28 @@ static void a_full_mailbox_delays_and_a_full_buffer_refuses(void **state)
     sw_clear(&w);
 }
 
+static void relay_to_two_nodes(struct sw_world *w, struct sw_request *r)
+{
+    (void)r;
+    assert_true(shard_relay(w->shard, 7, BYTES("a")));
+    assert_true(shard_relay(w->shard, 8, BYTES("b"))); /* which sends the first at once */
+}
+
+static void what_is_said_within_an_entry_is_stamped_with_it(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    set_up_leader(&w);
+    connection(&w, 7, true);
+    w.on_done = relay_to_two_nodes;
+    const unsigned long long index = w.applied + 1;
+    write_one(&w);
+    char want[64];
+    snprintf(want, sizeof(want), "%llu>7:a %llu>8:b ", index, index);
+    assert_string_equal(text_of(&w.relays), want);
+    sw_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +243,7 @@ int main(void)
         cmocka_unit_test(what_waits_is_bounded_and_its_loss_is_told_once),
         cmocka_unit_test(what_is_said_in_a_turn_goes_together_with_what_was_applied),
         cmocka_unit_test(a_full_mailbox_delays_and_a_full_buffer_refuses),
+        cmocka_unit_test(what_is_said_within_an_entry_is_stamped_with_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
