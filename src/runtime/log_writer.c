@@ -28,6 +28,8 @@
 #define QUICK_US 2000
 #define SMOOTHING 8
 #define HELD_BYTES_MAX ((size_t)64 << 10) /* where batches are full, the next one is ready */
+/* A little less than one read of a socket brings: behind a larger write more requests wait. */
+#define IN_PLACE_BYTES_MAX ((size_t)56 << 10)
 
 /* Until which entry the log was durable when. */
 struct milestone {
@@ -155,7 +157,8 @@ static enum submitted submit_job(void *context, const struct log_job *job, bool 
     struct log_writer *w = context;
     CHECK(job->id != 0);
     atomic_fetch_add(&w->job_count, 1);
-    if (in_place && !atomic_load_explicit(&w->spares, memory_order_relaxed) &&
+    if (in_place && job->bytes <= IN_PLACE_BYTES_MAX &&
+        !atomic_load_explicit(&w->spares, memory_order_relaxed) &&
         atomic_load_explicit(&w->outstanding, memory_order_acquire) == 0) {
         write_all(w, job->write, 1);
         atomic_fetch_add(&w->in_place, 1);

@@ -3,8 +3,8 @@
  *
  *   submit(job) -> queue -> [thread: all of it -> log_store_write()] -> MAIL_PERSISTED (newest id)
  *
- * A job that may be done in place is, when nothing is under way. A consensus half that dozes, since
- * nothing follows from our disk alone (consensus_awaits_disk()), is not woken.
+ * A small job that may be done in place is, when nothing is under way. A consensus half that dozes,
+ * since nothing follows from our disk alone (consensus_awaits_disk()), is not woken.
  *
  * A thread that would only wait for the write can do it itself, which spares two wakes (D22):
  *

@@ -236,6 +236,17 @@ static void a_failed_write_ends_the_process(void **state)
     assert_true(WIFSIGNALED(outcome) || WEXITSTATUS(outcome) > 1);
 }
 
+static void a_large_write_is_not_done_in_place(void **state)
+{
+    (void)state;
+    struct place p;
+    place_open(&p);
+    p.jobs[1].bytes = 60 << 10;
+    assert_int_equal(p.port.submit(p.port.context, &p.jobs[1], true), SUBMIT_QUEUED);
+    await_persisted(&p, 1);
+    place_close(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -247,6 +258,7 @@ int main(void)
         cmocka_unit_test(a_slow_disk_is_left_to_the_thread_until_it_is_quick_again),
         cmocka_unit_test(a_write_behind_another_one_is_not_held),
         cmocka_unit_test(a_failed_write_ends_the_process),
+        cmocka_unit_test(a_large_write_is_not_done_in_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
