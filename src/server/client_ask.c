@@ -14,8 +14,8 @@
 
 static bool is_on_its_way(const struct conn *c)
 {
-    return c->blocked == NULL && c->state == CONN_ALONE && c->first != NULL &&
-           c->first->info != NULL && (c->first->info->command->flags & CMD_BLOCKING);
+    return c->blocked == NULL && c->state == CONN_ALONE && c->last != NULL &&
+           c->last->info != NULL && (c->last->info->command->flags & CMD_BLOCKING);
 }
 
 bool client_is_on_its_way(struct server *s, uint64_t id)

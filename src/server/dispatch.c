@@ -556,12 +556,14 @@ static enum dispatch dispatch_plain(struct incoming *in)
     struct request request = dispatch_as_request(in, in->conn->session.db);
     const bool may_block = command_may_block(in->command, in->parsed, in->arg_count);
     const bool is_barrier = (flags & CMD_BARRIER) != 0 || may_block || changes_own_user(in);
-    if (is_barrier) {
+    /* A write blocks at its place in the log, where all before it have been answered. */
+    const bool blocks_in_log = may_block && (flags & CMD_WRITE);
+    if (is_barrier && !blocks_in_log) {
         const enum dispatch outcome = dispatch_barrier(in);
         if (outcome != DISPATCH_TAKEN)
             return outcome;
     }
-    if (may_block && (flags & CMD_WRITE))
+    if (blocks_in_log)
         add_client(in, &request);
     enum dispatch outcome;
     if (!in->conn->session.is_authenticated && is_judged_later(in, in->command))

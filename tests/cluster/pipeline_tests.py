@@ -24,6 +24,7 @@ OUTSIDE_MULTI = [
     "CLIENT REPLY SKIP", "CLIENT REPLY OFF;WATCH {k};SET {k} 1;CLIENT REPLY ON", "CLIENT REPLY SKIP;HELLO 2", "CLIENT REPLY SKIP;HELLO 3",
     "WATCH {k}", "UNWATCH", "EXEC", "GET", "MULTI;SET {k} 0;DISCARD", "CLIENT CACHING YES", "CONFIG GET maxmemory", "SCRIPT FLUSH",
     "ACL SETUSER me -incr", "ACL SETUSER me +incr", "MULTI;ACL SETUSER me +incr;EXEC", "ACL SETUSER me -spublish", "ACL SETUSER me +spublish",
+    "BLPOP none 0.001",
 ]
 BEGIN = ("FLUSHALL;ACL SETUSER me on >secret +@all ~* &*;AUTH me secret;"
          "XGROUP CREATE stream g 0 MKSTREAM;SELECT 1;XGROUP CREATE stream g 0 MKSTREAM")
@@ -63,7 +64,7 @@ def listeners_on_all(cluster: Cluster) -> list[Client]:
 
 def random_pipelines_are_answered_as_by_redis(count: int = 150) -> None:
     seed = fresh_seed()
-    with Source(sources()[0]) as redis, Cluster(namespaces=False) as cluster:
+    with Source(sources()[0], "--hz", "500") as redis, Cluster(namespaces=False) as cluster:
         cluster.form()
         ours = listeners_on_all(cluster)
         theirs = [subscribe(redis, "SUBSCRIBE", "news") for _ in ours]

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "conn_world.h"
+#include "server/client_ask.h"
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
@@ -169,6 +170,22 @@ static void postponed_messages_are_bounded(void **state)
     assert_int_equal(w->server->pubsub.published, 10);
 }
 
+static void a_blocking_write_shares_the_entry_of_the_writes_before_it(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "LREM busy 1 job\r\nPUBLISH done job\r\nBLPOP jobs 0\r\nDEL later\r\n");
+    assert_int_equal(fake.count, 2);
+    assert_true(client_is_on_its_way(w->server, w->conn->id));
+    fake_answer(w->server, 0, ":1\r\n");
+    server_shard_host.waits(w->server, fake.calls[1].slot);
+    turn(w);
+    assert_string_equal(received(w), ":1\r\n:0\r\n");
+    assert_int_equal(fake.count, 2);
+    fake_answer(w->server, 1, "*-1\r\n");
+    turn(w);
+    assert_int_equal(fake.count, 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +202,7 @@ int main(void)
         TEST(messages_between_writes_outlast_their_client),
         TEST(a_postponed_message_is_judged_again),
         TEST(postponed_messages_are_bounded),
+        TEST(a_blocking_write_shares_the_entry_of_the_writes_before_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
