@@ -108,7 +108,8 @@ static const struct command script_subcommands[] = {
      .acl = ACL_SCRIPTING, .group = "scripting", .since = "2.6.0", .complexity = "O(N)",
      .summary = "Which of the scripts are stored.",
      .tips = "request_policy:all_shards response_policy:agg_logical_and"},
-    {.name = "flush", .arity = -2, .flags = CMD_MACHINE | CMD_WRITE | CMD_PLAIN |
+    /* A barrier: an EVAL_RO behind it has to see that its source is to be stored again. */
+    {.name = "flush", .arity = -2, .flags = CMD_MACHINE | CMD_WRITE | CMD_PLAIN | CMD_BARRIER |
          CMD_NO_SCRIPT,
      .acl = ACL_SCRIPTING, .group = "scripting", .since = "2.6.0", .complexity = "O(N)",
      .summary = "Forgets all stored scripts.",

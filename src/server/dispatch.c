@@ -238,10 +238,16 @@ static bool changes_own_user(const struct incoming *in)
     return false;
 }
 
+/* Of a command that is not CMD_LOCAL, also inside MULTI. */
+static bool is_always_barrier(const struct incoming *in)
+{
+    return (in->command->flags & CMD_BARRIER) != 0 || changes_own_user(in);
+}
+
 bool dispatch_makes_exec_a_barrier(const struct incoming *in)
 {
     const uint32_t flags = in->command->flags;
-    return flags & CMD_LOCAL ? !publishes(flags) : changes_own_user(in);
+    return flags & CMD_LOCAL ? !publishes(flags) : is_always_barrier(in);
 }
 
 enum dispatch dispatch_barrier(struct incoming *in)
@@ -508,7 +514,7 @@ static enum dispatch dispatch_script(struct incoming *in)
     struct machine *m = shard_machine(s->shard);
     struct request request = dispatch_as_request(in, c->session.db);
     const enum script_way way = machine_script_way(m, in->command, &request);
-    if (way != SCRIPT_TO_LOG && c->writes_in_flight > 0)
+    if (way == SCRIPT_TRY_READ && c->writes_in_flight > 0)
         return DISPATCH_LATER; /* it must see them, and may have to follow them */
     if (way == SCRIPT_READS) {
         request.flags |= REQUEST_READ;
@@ -555,7 +561,7 @@ static enum dispatch dispatch_plain(struct incoming *in)
         return dispatch_script(in);
     struct request request = dispatch_as_request(in, in->conn->session.db);
     const bool may_block = command_may_block(in->command, in->parsed, in->arg_count);
-    const bool is_barrier = (flags & CMD_BARRIER) != 0 || may_block || changes_own_user(in);
+    const bool is_barrier = may_block || is_always_barrier(in);
     /* A write blocks at its place in the log, where all before it have been answered. */
     const bool blocks_in_log = may_block && (flags & CMD_WRITE);
     if (is_barrier && !blocks_in_log) {
