@@ -157,6 +157,7 @@ void conn_lose(struct conn *c)
     }
     buf_reset(&c->out);
     conn_watch_room(c, false);
+    c->has_ended = true; /* it is not to wait in a BLPOP behind them */
     conn_finish(c);
 }
 

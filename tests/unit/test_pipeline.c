@@ -186,6 +186,18 @@ static void a_blocking_write_shares_the_entry_of_the_writes_before_it(void **sta
     assert_int_equal(fake.count, 3);
 }
 
+static void a_lost_client_does_not_block_behind_its_messages(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "CLIENT REPLY OFF\r\nDEL a\r\nPUBLISH c a\r\nBLPOP jobs 0\r\n");
+    conn_lose(w->conn);
+    fake_answer(w->server, 0, ":1\r\n");
+    server_shard_host.waits(w->server, fake.calls[1].slot);
+    turn(w);
+    assert_true(fake.calls[1].is_forgotten);
+    assert_int_equal(w->server->conn_count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -203,6 +215,7 @@ int main(void)
         TEST(a_postponed_message_is_judged_again),
         TEST(postponed_messages_are_bounded),
         TEST(a_blocking_write_shares_the_entry_of_the_writes_before_it),
+        TEST(a_lost_client_does_not_block_behind_its_messages),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
