@@ -11,6 +11,7 @@
 #define LINGER_FEW 4      /* of fewer nothing is gained */
 #define LINGER_US_MAX 1000 /* 2 ms, or until all clients are back, was not faster */
 #define LINGER_ABSENT 10  /* one of so many need not come */
+#define SHARED_BATCHES 16 /* naps hide that a connection is shared */
 #define SPARE_BYTES_MAX ((size_t)2 << 20) /* of more memory than a batch needs none is kept */
 
 void batch_pool_init(struct batch_pool *pool)
@@ -221,6 +222,30 @@ void batch_append(struct batch_pool *pool, struct batch *to, struct batch *from)
     batch_free(pool, from);
 }
 
+void batch_count_arrival(struct batch *b, const void *owner, uint64_t turn_us)
+{
+    const bool is_same = owner != NULL && owner == b->last_owner;
+    if (is_same && turn_us == b->last_turn_us)
+        return;
+    b->arrivals++;
+    b->trickles |= is_same;
+    b->last_owner = owner;
+    b->last_turn_us = turn_us;
+}
+
+/* A connection that sends on before it is answered is shared by several clients. How many of their
+ * requests make one arrival is chance. */
+static uint32_t expected_arrivals(struct linger *l, const struct batch *answered,
+                                  const struct batch *next)
+{
+    if (answered->trickles || (next != NULL && next->last_owner == answered->last_owner))
+        l->shared_for = SHARED_BATCHES;
+    if (l->shared_for == 0)
+        return answered->arrivals + (next == NULL ? 0 : next->arrivals);
+    l->shared_for--;
+    return UINT32_MAX;
+}
+
 void linger_begin(struct linger *l, const struct batch *answered, const struct batch *next,
                   uint64_t now_us, uint32_t times)
 {
@@ -231,6 +256,7 @@ void linger_begin(struct linger *l, const struct batch *answered, const struct b
     l->since_us = now_us;
     l->until_us = now_us + MIN(LINGER_US_MAX, times * round_us);
     l->count = expected - expected / LINGER_ABSENT;
+    l->arrivals = expected_arrivals(l, answered, next);
 }
 
 void linger_end(struct linger *l, const struct batch *next, uint64_t now_us)
@@ -243,5 +269,5 @@ void linger_end(struct linger *l, const struct batch *next, uint64_t now_us)
 
 bool lingers(const struct linger *l, const struct batch *next, uint64_t now_us)
 {
-    return now_us < l->until_us && next->count < l->count;
+    return now_us < l->until_us && next->count < l->count && next->arrivals < l->arrivals;
 }

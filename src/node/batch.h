@@ -44,6 +44,12 @@ struct batch {
 
     uint64_t sealed_us; /* takes no more since then */
 
+    /* Requests that one connection brings in one turn are one arrival. */
+    uint32_t arrivals;
+    bool trickles; /* two in a row were of one connection */
+    const void *last_owner;
+    uint64_t last_turn_us;
+
     /* writes: sealed once block is set */
     struct block *block;
     uint64_t number, term;
@@ -83,6 +89,8 @@ static inline struct batch *batch_at(struct queue_node *node)
 struct linger {
     uint64_t since_us, until_us;
     uint32_t count;   /* requests that are expected until then */
+    uint32_t arrivals; /* or so many of these: the next pipelines may be shorter */
+    uint32_t shared_for; /* batches for which arrivals do not count */
     uint32_t pace_ns; /* in which one came after the other, smoothed */
 };
 
@@ -126,6 +134,9 @@ void batch_append(struct batch_pool *pool, struct batch *to, struct batch *from)
 
 /* The encoded bytes are in a block now: gives their memory away. */
 void batch_bytes_done(struct batch_pool *pool, struct batch *b);
+
+/* Of a client's request that was added. owner: its connection; NULL: one of its own. */
+void batch_count_arrival(struct batch *b, const void *owner, uint64_t turn_us);
 
 /* answered: the last of its kind; next: collects meanwhile, or NULL. It lasts at most so many times
  * what answered was under way, and a millisecond. */

@@ -103,7 +103,9 @@ bool shard_write(struct shard *s, const struct request *request, struct reply_sl
 {
     if (!is_admitted(slot) && !shard_has_room(s))
         return false;
-    propose_add(s, request, slot);
+    struct batch *b = propose_add(s, request, slot);
+    if (slot != NULL)
+        batch_count_arrival(b, slot->owner, s->now_us);
     fetch_for_write(s, request);
     return true;
 }
@@ -372,7 +374,7 @@ uint64_t shard_nap_us(const struct shard *s)
                        s->reads != s->reads_then[0]; /* those want their answers at once */
     if (reads || s->sealed_count > 0)
         return 0;
-    if (s->now_us >= l->until_us || here + NAP_FEW > l->count)
+    if (s->now_us >= l->until_us || here + NAP_FEW > l->count || l->arrivals < NAP_FEW)
         return 0;
     return MIN(NAP_US_MAX, (uint64_t)(l->count - here) * l->pace_ns / 1000);
 }

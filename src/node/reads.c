@@ -46,6 +46,8 @@ bool shard_read(struct shard *s, const struct request *request, struct reply_slo
     const struct record record = {
         .slot = slot, .since_us = s->o.clock.boot_us(s->o.clock.context)};
     batch_add(&s->read_pool, *open, request, &record);
+    if (slot != NULL)
+        batch_count_arrival(*open, slot->owner, s->now_us);
     return true;
 }
 

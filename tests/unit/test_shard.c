@@ -880,6 +880,45 @@ static void a_shard_is_awaited_while_somebody_has_no_answer(void **state)
     sw_clear(&w);
 }
 
+/* One connection sends 8 requests, so many in a turn. Whether a single one then waits for more. */
+static bool lingers_behind(int in_a_turn)
+{
+    struct sw_world w;
+    sw_init(&w, 1 << 20, 64);
+    struct sw_request r[9] = {0};
+    for (int i = 0; i < 9; i++)
+        r[i].slot.owner = &w;
+    for (int i = 0; i < 8; i++) { /* without a leader they stay together */
+        w.now_us += 10;
+        if (i % in_a_turn == 0)
+            sw_turn(&w);
+        sw_write(&w, &r[i], "INCR n");
+    }
+    sw_elect(&w, SW_SELF);
+    for (int rounds = 0; !r[7].done; rounds++) {
+        assert_true(rounds < 100);
+        w.now_us += 250;
+        sw_round(&w);
+    }
+    const uint64_t before = w.batches_seen;
+    sw_write(&w, &r[8], "INCR n");
+    sw_turn(&w);
+    sw_receive(&w, 100);
+    const bool has_waited = w.batches_seen == before;
+    sw_settle(&w);
+    for (int i = 0; i < 9; i++)
+        sw_request_clear(&r[i]);
+    sw_clear(&w);
+    return has_waited;
+}
+
+static void a_pipeline_counts_as_one_client_and_a_shared_connection_as_many(void **state)
+{
+    (void)state;
+    assert_false(lingers_behind(8));
+    assert_true(lingers_behind(4));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -909,6 +948,7 @@ int main(void)
         cmocka_unit_test(a_snapshot_of_what_is_applied_already_is_not_installed),
         cmocka_unit_test(a_node_is_ready_when_it_has_what_it_missed),
         cmocka_unit_test(writers_wait_while_the_cache_is_pressed),
+        cmocka_unit_test(a_pipeline_counts_as_one_client_and_a_shared_connection_as_many),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
