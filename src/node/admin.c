@@ -116,15 +116,22 @@ void admin_leader_up(struct consensus *c)
             forward(c, &c->changes[i]);
 }
 
-/* WAIT's question to the leader, who alone knows all: members but asker that hold index. */
-static void count_holding(const struct consensus *c, raft_node asker, raft_index index,
+/* WAIT's question to the leader, who alone knows all: members but asker that hold index. One that
+ * lacks it may have been left to lag; it gets entries at once for a while. */
+static void count_holding(struct consensus *c, raft_node asker, raft_index index,
                           char text[static ADMIN_TEXT_MAX])
 {
     struct raft_status status;
     raft_status(c->raft, &status);
     uint64_t count = asker != c->identity.node_id && status.persisted_index >= index;
-    for (size_t i = 0; i < status.peer_count; i++)
-        count += status.peers[i].node != asker && status.peers[i].match_index >= index;
+    for (size_t i = 0; i < status.peer_count; i++) {
+        const struct raft_peer_status *p = &status.peers[i];
+        const struct raft_input hurry = {.type = RAFT_COMMIT_WANTED, .node = p->node, .ok = true};
+        if (p->match_index >= index)
+            count += p->node != asker;
+        else
+            step_quietly(c, &hurry);
+    }
     snprintf(text, ADMIN_TEXT_MAX, "%" PRIu64, count);
 }
 

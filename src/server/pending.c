@@ -8,7 +8,9 @@
 #include "server/dispatch.h"
 #include "server/node.h"
 
-#define WAIT_ASK_US 10000 /* between two looks at the members for WAIT */
+#define LOOK_US 10000       /* between two looks at what wakes nobody */
+#define WAIT_ASK_US_MIN 100 /* WAIT asks again after that, */
+#define WAIT_ASK_SHARE 4    /* and this part of the time that it has waited */
 
 static void pending_free(struct pending *p)
 {
@@ -45,6 +47,7 @@ struct pending *pending_new(struct server *s, struct exec *x, enum pending_kind 
     p->slot = s->running;
     p->finish = finish;
     p->deadline_us = UINT64_MAX;
+    p->begun_us = s->now_us;
     copy_args(p, x);
     s->running->pending = p;
     queue_push_back(&s->pendings, &p->node);
@@ -274,20 +277,36 @@ void pending_unblock(struct pending *p, bool with_error)
     end_exec(p, &x);
 }
 
-static void turn_wait(struct pending *p)
+/* WAITs stand in the order of their indexes. Of those for one index only the first asks. */
+struct wait_group {
+    uint64_t index, holding;
+    bool has_asker;
+};
+
+/* Returns when it is due again. */
+static uint64_t turn_wait(struct pending *p, struct wait_group *group)
 {
     struct server *s = p->server;
+    if (group->index != p->index)
+        *group = (struct wait_group){.index = p->index};
+    group->holding = p->holding = MAX(p->holding, group->holding);
     if (holding_now(p) >= p->wanted || s->now_us >= p->deadline_us) {
         end_wait(p);
-        return;
+        return UINT64_MAX;
     }
-    if (p->asked || s->now_us < p->ask_again_us)
-        return;
-    p->ask_again_us = s->now_us + WAIT_ASK_US;
-    p->admin = xcalloc(1, sizeof(*p->admin));
-    p->admin->node = p->index;
-    if (!pending_admin(p, ADMIN_HOLDING))
-        return; /* next time */
+    const bool is_asked_for = group->has_asker || p->asked;
+    group->has_asker = true;
+    if (is_asked_for)
+        return p->deadline_us;
+    if (s->now_us >= p->ask_again_us) {
+        const uint64_t pause_us = WAIT_ASK_US_MIN + (s->now_us - p->begun_us) / WAIT_ASK_SHARE;
+        p->ask_again_us = s->now_us + MIN(pause_us, LOOK_US);
+        p->admin = xcalloc(1, sizeof(*p->admin));
+        p->admin->node = p->index;
+        if (pending_admin(p, ADMIN_HOLDING))
+            return p->deadline_us; /* its answer wakes the loop */
+    }
+    return MIN(p->deadline_us, p->ask_again_us);
 }
 
 static void end_client(struct pending *p, uint8_t answer)
@@ -332,7 +351,6 @@ static void turn_one(struct pending *p)
         else if (s->status.flush_failed)
             refuse_flush(p);
         return;
-    case PENDING_WAIT: turn_wait(p); return;
     case PENDING_CLIENT:
         if (s->now_us >= p->deadline_us)
             end_client(p, CLIENT_UNKNOWN);
@@ -349,6 +367,7 @@ static void turn_one(struct pending *p)
         if (s->status.flush_failed)
             refuse_flush(p);
         return;
+    case PENDING_WAIT:
     case PENDING_DESCRIBE:
     case PENDING_ADMIN:
     case PENDING_CALL:
@@ -359,13 +378,17 @@ static void turn_one(struct pending *p)
 uint64_t pending_turn(struct server *s)
 {
     uint64_t due_us = UINT64_MAX;
+    struct wait_group group = {0};
     struct queue_node *node = queue_first(&s->pendings), *next;
     for (; node != NULL; node = next) {
         next = queue_next(&s->pendings, node); /* a reply may end p, but begins no other */
         struct pending *p = container_of(node, struct pending, node);
-        if (p->kind == PENDING_WAIT || p->kind == PENDING_FLUSH || p->kind == PENDING_SAVE ||
-            p->kind == PENDING_UNBLOCK)
-            due_us = MIN(due_us, MIN(p->deadline_us, s->now_us + WAIT_ASK_US));
+        if (p->kind == PENDING_WAIT && p->slot != NULL) {
+            due_us = MIN(due_us, turn_wait(p, &group));
+            continue;
+        }
+        if (p->kind == PENDING_FLUSH || p->kind == PENDING_SAVE || p->kind == PENDING_UNBLOCK)
+            due_us = MIN(due_us, MIN(p->deadline_us, s->now_us + LOOK_US));
         else if (p->kind == PENDING_CLIENT)
             due_us = MIN(due_us, p->deadline_us);
         turn_one(p);

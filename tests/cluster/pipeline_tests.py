@@ -127,8 +127,30 @@ def the_writes_of_a_client_that_dies_are_announced() -> None:
                 assert written - len(heard(listener)) in (0, 1)  # it may end between a write and its message
 
 
+def waits_for_one_entry_end_each_by_its_own_terms() -> None:
+    """Only the first of them asks the leader; it may leave, or never be content."""
+    with Cluster(namespaces=False) as cluster:
+        cluster.form()
+        node, absent = cluster.followers()
+        absent.kill()
+        node.call("SET", "k", "v")
+        leaving, endless, brief, *others = (Client(node.address) for _ in range(30))
+        leaving.send("WAIT", 2, 0)
+        endless.send("WAIT", 9, 0)
+        for client in others:
+            client.send("WAIT", 2, 0)
+        assert brief.call("WAIT", 2, 500) == 1
+        leaving.close()
+        absent.start()
+        assert [client.receive() for client in others] == [2] * len(others)
+        absent.kill()
+        brief.call("SET", "k", "later")
+        assert brief.call("WAIT", 2, 500) == 1, "what holds of an earlier entry was taken for this one"
+
+
 TESTS = [
     random_pipelines_are_answered_as_by_redis,
     messages_between_writes_keep_their_order_on_all_nodes,
     the_writes_of_a_client_that_dies_are_announced,
+    waits_for_one_entry_end_each_by_its_own_terms,
 ]

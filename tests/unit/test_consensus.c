@@ -8,7 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/consensus_internal.h"
 #include "node/lease.h"
+#include "raft/core.h"
 
 #define SECOND UINT64_C(1000000)
 #define CALM ((struct net_faults){.delay_us = 200, .write_us = 300, .durable = 100})
@@ -720,6 +722,23 @@ static void whatever_crashes_batches_are_applied_exactly_once(void **state)
     }
 }
 
+static void a_peer_that_lacks_what_wait_asks_for_may_not_lag(void **state)
+{
+    (void)state;
+    struct net *n = net_new(17);
+    net_form(n, 3);
+    net_run(n, SECOND);
+    assert_int_equal(net_leader(n), 0);
+    char text[ADMIN_TEXT_MAX];
+    const struct progress *peer = raft_peer(net_consensus(n, 0)->raft, net_view(n, 2).node);
+    for (uint64_t ahead = 0; ahead < 2; ahead++) {
+        const struct admin question = {.op = ADMIN_HOLDING, .node = peer->match_index + ahead};
+        assert_true(net_admin(n, 1, &question, text));
+        assert_int_equal(peer->listening_ticks > 0, ahead > 0);
+    }
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -752,6 +771,7 @@ int main(void)
         cmocka_unit_test(a_nearly_full_node_that_leads_again_hands_over_again),
         cmocka_unit_test(when_no_disk_has_room_leaders_and_reads_remain),
         cmocka_unit_test(whatever_crashes_batches_are_applied_exactly_once),
+        cmocka_unit_test(a_peer_that_lacks_what_wait_asks_for_may_not_lag),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
