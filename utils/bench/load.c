@@ -266,7 +266,7 @@ int main(int argc, char **argv)
     parse_ports(&l, argv[1]);
     if (l.port_count == 0 || l.clients == 0 || l.pipeline == 0 || l.requests == 0 || l.keys == 0)
         give_up("arguments", "a number is missing");
-    if (l.pipeline * (l.bytes + 16) >= IN_BYTES)
+    if (l.gets > 0 && l.pipeline * (l.bytes + 16) >= IN_BYTES)
         give_up("arguments", "the replies of a pipeline are too large");
     prng_seed(&l.prng, clock_boot_us());
     if (l.is_zipf)
