@@ -1,4 +1,4 @@
-/* postponed.h -- a PUBLISH behind requests in flight waits in its slot, so that later ones need not.
+/* postponed.h -- a PUBLISH behind requests in flight waits in its slot, and later ones go on.
  *
  * It runs as soon as all before it are answered, which may be between two requests of an entry. The
  * message does not enter the log. Other nodes deliver it after that whole entry, so a later request
