@@ -135,7 +135,7 @@ void batch_append(struct batch_pool *pool, struct batch *to, struct batch *from)
 /* The encoded bytes are in a block now: gives their memory away. */
 void batch_bytes_done(struct batch_pool *pool, struct batch *b);
 
-/* Of a client's request that was added. owner: its connection; NULL: one of its own. */
+/* Of a client's request that was added. owner: its connection; NULL: it counts by itself. */
 void batch_count_arrival(struct batch *b, const void *owner, uint64_t turn_us);
 
 /* answered: the last of its kind; next: collects meanwhile, or NULL. It lasts at most so many times

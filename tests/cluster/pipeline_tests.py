@@ -24,8 +24,9 @@ ANYWHERE = [
 OUTSIDE_MULTI = [
     "CLIENT REPLY SKIP", "CLIENT REPLY OFF;WATCH {k};SET {k} 1;CLIENT REPLY ON", "CLIENT REPLY SKIP;HELLO 2", "CLIENT REPLY SKIP;HELLO 3",
     "WATCH {k}", "UNWATCH", "EXEC", "GET", "MULTI;SET {k} 0;DISCARD", "CLIENT CACHING YES", "CONFIG GET maxmemory", "SCRIPT FLUSH",
-    "ACL SETUSER me -incr", "ACL SETUSER me +incr", "MULTI;ACL SETUSER me +incr;EXEC", "ACL SETUSER me -spublish", "ACL SETUSER me +spublish",
-    "BLPOP none 0.001", "SCRIPT FLUSH;EVAL_RO return 0;SCRIPT EXISTS " + hashlib.sha1(b"return").hexdigest(),
+    "ACL SETUSER me -incr", "ACL SETUSER me +incr", "MULTI;ACL SETUSER me +incr;EXEC",
+    "ACL SETUSER me -spublish", "ACL SETUSER me +spublish", "BLPOP none 0.001",
+    "SCRIPT FLUSH;EVAL_RO return 0;SCRIPT EXISTS " + hashlib.sha1(b"return").hexdigest(),
 ]
 BEGIN = ("FLUSHALL;ACL SETUSER me on >secret +@all ~* &*;AUTH me secret;"
          "XGROUP CREATE stream g 0 MKSTREAM;SELECT 1;XGROUP CREATE stream g 0 MKSTREAM")
