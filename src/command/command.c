@@ -14,25 +14,28 @@ bool command_arity_fits(const struct command *c, uint32_t arg_count)
     return c->arity >= 0 ? arg_count == (uint32_t)c->arity : arg_count >= (uint32_t)-c->arity;
 }
 
+bool command_has_word(const struct bytes *args, uint32_t arg_count, uint32_t from, const char *word)
+{
+    for (uint32_t i = from; i < arg_count; i++)
+        if (bytes_equal_nocase_string(args[i], word))
+            return true;
+    return false;
+}
+
 bool command_reads(const struct command *c, const struct bytes *args, uint32_t arg_count)
 {
     if (!(c->flags & CMD_STORE_OPTION))
         return (c->flags & CMD_READ) != 0;
-    for (uint32_t i = 2; i < arg_count; i++) /* one that is no option costs an entry, no more */
-        if (bytes_equal_nocase_string(args[i], "store") ||
-            bytes_equal_nocase_string(args[i], "storedist"))
-            return false;
-    return true;
+    /* One that is no option costs an entry, no more. */
+    return !command_has_word(args, arg_count, 2, "store") &&
+           !command_has_word(args, arg_count, 2, "storedist");
 }
 
 bool command_may_block(const struct command *c, const struct bytes *args, uint32_t arg_count)
 {
     if (!c->blocks_by_option)
         return (c->flags & CMD_BLOCKING) != 0;
-    for (uint32_t i = 1; i < arg_count; i++)
-        if (bytes_equal_nocase_string(args[i], "block"))
-            return true;
-    return false;
+    return command_has_word(args, arg_count, 1, "block");
 }
 
 bool command_is_passed_on(const struct command *c)

@@ -199,6 +199,10 @@ const char *acl_category_name(size_t n);
 /* Its commands as a set of bits by their number: COMMAND_NUMBERS_MAX. */
 const uint64_t *acl_category_members(size_t n);
 
+/* Among args[from] and those behind it, in any case. */
+bool command_has_word(const struct bytes *args, uint32_t arg_count, uint32_t from,
+                      const char *word);
+
 /* Whether it runs on the read path: it is CMD_READ, or CMD_STORE_OPTION without the option. */
 bool command_reads(const struct command *c, const struct bytes *args, uint32_t arg_count);
 

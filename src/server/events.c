@@ -34,14 +34,6 @@ static bool is_one_of(const struct command *c, const char *const *names, size_t 
     return false;
 }
 
-static bool has_word(const struct exec *x, uint32_t from, const char *word)
-{
-    for (uint32_t i = from; i < x->arg_count; i++)
-        if (bytes_equal_nocase_string(x->args[i], word))
-            return true;
-    return false;
-}
-
 /* Whether Redis looks for the key as a read does, which tells when it is not there. */
 static bool is_looked_for(const struct exec *x, const struct key_position *key)
 {
@@ -52,9 +44,10 @@ static bool is_looked_for(const struct exec *x, const struct key_position *key)
     if (c->flags & CMD_READ)
         return !is_one_of(c, silent, ARRAY_COUNT(silent));
     if (strcmp(c->name, "set") == 0)
-        return has_word(x, 3, "get");
+        return command_has_word(x->args, x->arg_count, 3, "get");
     if (strcmp(c->name, "bitfield") == 0)
-        return !has_word(x, 2, "set") && !has_word(x, 2, "incrby");
+        return !command_has_word(x->args, x->arg_count, 2, "set") &&
+               !command_has_word(x->args, x->arg_count, 2, "incrby");
     return (key->flags & KEY_RO) != 0 || is_one_of(c, readers, ARRAY_COUNT(readers));
 }
 
