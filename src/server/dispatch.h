@@ -6,6 +6,7 @@
  *   read               held until the turn's parsing   reads
  *                      ends, then read batch
  *   write              log batch                       writes, reads that ride in the log batch
+ *   blocking write     log batch                       what is before it, as a write
  *   message            when all before it is answered  reads, writes (postponed.h)
  *   barrier            when all before it is answered  nothing
  */

@@ -120,7 +120,7 @@ void slot_block(struct slot *slot)
     if (c->blocked == slot)
         return; /* lost by the others while it lived, and registered anew (§3.5 step 7) */
     CHECK(c->blocked == NULL);
-    CHECK(slot == c->first); /* it is a barrier: alone */
+    CHECK(slot == c->first); /* all before it are answered, none behind it is taken */
     CHECK(slot == c->last);
     c->blocked = slot;
     take_pushes(slot); /* nothing was said yet, and it may be long until something is */
