@@ -179,8 +179,13 @@ void cache_cursor_note_last(struct cache_cursor *cursor);
 bool cache_cursor_stored_key(const struct cache_cursor *cursor, struct bytes *key);
 /* The next row, borrowed until the next step; false at the end. */
 bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct bytes *value);
-/* Passes up to count rows that come before stop (empty: any), as far as that needs no look at
- * each. Returns how many: often none, and on each node another number. */
+/* Memory has the store's next rows in order, or there are none. */
+static inline bool cache_cursor_may_leap(const struct cache_cursor *cursor)
+{
+    return cursor->below_is_set && (cursor->has_windows || !cursor->below_is_valid);
+}
+/* Passes up to count rows that come before stop (empty: any), as far as that is quicker than
+ * steps. Returns how many: often none, and on each node another number. */
 uint64_t cache_cursor_leap(struct cache_cursor *cursor, uint64_t count, struct bytes stop);
 void cache_cursor_close(struct cache_cursor *cursor);
 

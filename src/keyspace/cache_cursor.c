@@ -15,6 +15,7 @@
 
 #define GROUP_KEY offsetof(struct group, key)
 #define AHEAD 6 /* rows that a walk prefetches: they lie all over the memory */
+#define RUN_MAX 8 /* clean or deleted rows: more of them are for a search in the window, or a gap */
 #define ROW_KEY offsetof(struct row, key)
 
 static struct level *level_at(struct cache *c, int i)
@@ -676,7 +677,7 @@ static bool has_ranges(const struct cache_cursor *cursor)
 }
 
 /* Within a window, and up to the next dirty row, there is nothing to merge. */
-uint64_t cache_cursor_leap(struct cache_cursor *cursor, uint64_t count, struct bytes stop)
+static uint64_t leap_in_window(struct cache_cursor *cursor, uint64_t count, struct bytes stop)
 {
     if (!cursor->has_windows || !cursor->below_is_taken || cursor->steps_max > 0 ||
         has_ranges(cursor))
@@ -695,6 +696,76 @@ uint64_t cache_cursor_leap(struct cache_cursor *cursor, uint64_t count, struct b
     return rows;
 }
 
+/* How far a merge has come. */
+struct merged {
+    size_t slot;     /* of the next dirty row, in its chunk */
+    uint32_t stored; /* from the iterator's row to the store's next one */
+    uint64_t rows;
+    struct bytes last;
+};
+
+/* Counts forward through one chunk of the level of now and one window; ends on a row that is there.
+ * The cursor does not move. */
+static struct merged merge_ahead(const struct cache_cursor *cursor, uint64_t count,
+                                 struct bytes stop)
+{
+    const struct cache_walk *w = &cursor->levels[0];
+    const struct sorted_chunk *chunk = w->group->rows.chunks[w->chunk];
+    struct merged m = {.slot = w->slot, .stored = cursor->below_is_taken};
+    size_t slot = m.slot, clean = 0;
+    uint32_t stored = m.stored;
+    while (m.rows < count && slot < MIN(chunk->count, m.slot + RUN_MAX) && clean < RUN_MAX) {
+        const struct row *row = row_of(chunk->items[slot].node);
+        struct bytes below = BYTES_NONE;
+        node_ask(chunk->items[MIN(slot + AHEAD, chunk->count - 1)].node);
+        if ((clean == 0 && (row_is_gone(row) || bytes_compare(row_key(row), stop) >= 0)) ||
+            (cursor->below_is_valid && !kv_windows_key_ahead(cursor->below, stored, &below)))
+            break;
+        const int order = cursor->below_is_valid ? bytes_compare(row_key(row), below) : -1;
+        slot += order <= 0;
+        stored += order >= 0;
+        clean = order > 0 ? clean + 1 : 0;
+        if (order > 0 || !row->is_absent)
+            m = (struct merged){slot, stored, m.rows + 1, order > 0 ? below : row_key(row)};
+    }
+    return m;
+}
+
+static uint64_t leap_among_dirty(struct cache_cursor *cursor, uint64_t count, struct bytes stop)
+{
+    if (cursor->direction != FORWARD || cursor->steps_max > 0 || cursor->upper.size == 0 ||
+        !cache_cursor_may_leap(cursor) || peek(cursor, 0) == NULL || has_ranges(cursor))
+        return 0;
+    const struct row *frozen = peek(cursor, 1);
+    if (stop.size == 0 || !is_inside(cursor, stop))
+        stop = buf_bytes(&cursor->upper);
+    if (frozen != NULL && is_nearer(cursor, row_key(frozen), stop))
+        stop = row_key(frozen);
+    const struct merged m = merge_ahead(cursor, count, stop);
+    if (m.rows == 0)
+        return 0;
+    keep_place(cursor, m.last);
+    if (m.stored > 0) {
+        const uint32_t moved = kv_windows_leap(cursor->below, true, m.stored - 1, BYTES_NONE);
+        CHECK(moved == m.stored - 1);
+        cursor->below_is_taken = true;
+        cursor->below_passed = cursor->below_steps = 0;
+    }
+    if (m.slot > cursor->levels[0].slot) {
+        cursor->levels[0].slot = m.slot - 1;
+        step(cursor, 0);
+    }
+    cursor->inclusive = false;
+    cursor->steps += m.rows;
+    return m.rows;
+}
+
+uint64_t cache_cursor_leap(struct cache_cursor *cursor, uint64_t count, struct bytes stop)
+{
+    const uint64_t rows = leap_in_window(cursor, count, stop);
+    return rows == count ? rows : rows + leap_among_dirty(cursor, count - rows, stop);
+}
+
 bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct bytes *value)
 {
     if (is_next_in_image(cursor)) {
@@ -703,7 +774,7 @@ bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct by
         *value = below_value(cursor);
         return true;
     }
-    if (cache_cursor_leap(cursor, 1, BYTES_NONE) > 0) {
+    if (leap_in_window(cursor, 1, BYTES_NONE) > 0) {
         *key = cursor->place;
         *value = value_of(cursor, NULL);
         return true;

@@ -413,7 +413,7 @@ bool rows_cursor_next(struct object_cursor *cursor, struct bytes *subkey, struct
 uint64_t object_leap(struct object_cursor *cursor, uint64_t count, struct bytes stop)
 {
     struct object *o = cursor->object;
-    if (cursor->packed || !cursor->rows.has_windows || o->hides_due)
+    if (cursor->packed || o->hides_due || !cache_cursor_may_leap(&cursor->rows))
         return 0;
     const struct bytes key = stop.size == 0 ? stop : rows_key(o, cursor->space, stop);
     const uint64_t rows = cache_cursor_leap(&cursor->rows, count, key);

@@ -371,6 +371,15 @@ uint32_t kv_windows_leap(struct kv_iterator *i, bool forward, uint64_t count, st
     return low;
 }
 
+bool kv_windows_key_ahead(struct kv_iterator *i, uint32_t rows, struct bytes *key)
+{
+    const struct walk *w = walk_of(i);
+    if (w->window == NULL || rows >= w->window->count - w->at)
+        return false;
+    *key = window_key(w->window, w->at + rows);
+    return true;
+}
+
 static bool walk_seek(struct kv_iterator *i, struct bytes key)
 {
     struct walk *w = walk_of(i);
