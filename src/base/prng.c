@@ -45,11 +45,10 @@ uint64_t prng_next(struct prng *p)
 uint64_t prng_below(struct prng *p, uint64_t limit)
 {
     CHECK(limit > 0);
-    const uint64_t rejected = (0 - limit) % limit;
     uint64_t x;
     do
         x = prng_next(p);
-    while (x < rejected);
+    while (x < limit && x < (0 - limit) % limit); /* the first test spares a division */
     return x % limit;
 }
 

@@ -61,12 +61,15 @@ static void draw_by_walk(struct exec *x, struct object *o, uint8_t space, uint64
     struct bytes subkey, value;
     uint64_t ahead = object_count(o);
     object_seek(o, &cursor, space, BYTES_NONE, FORWARD);
-    for (; count > 0 && object_next(&cursor, &subkey, &value); ahead--)
-        if (prng_below(x->chance, ahead) < count) {
-            give(x, o, subkey, value);
-            count--;
-        }
-    CHECK(count == 0);
+    for (; count > 0; count--) {
+        uint64_t passed = 0;
+        while (prng_below(x->chance, ahead--) >= count)
+            passed++;
+        object_skip(&cursor, passed);
+        const bool is_there = object_next(&cursor, &subkey, &value);
+        CHECK(is_there);
+        give(x, o, subkey, value);
+    }
     object_cursor_close(&cursor);
 }
 

@@ -214,6 +214,8 @@ struct object_cursor {
 void object_seek(struct object *o, struct object_cursor *cursor, uint8_t space, struct bytes from,
                  enum direction direction);
 bool object_next(struct object_cursor *cursor, struct bytes *subkey, struct bytes *value);
+/* As count steps, for which there are elements; returns the last one's subkey. */
+struct bytes object_skip(struct object_cursor *cursor, uint64_t count);
 void object_cursor_close(struct object_cursor *cursor);
 /* So many elements from this one on are about to be looked up. If memory lacks the first, one walk
  * brings them all. Nothing but the time depends on it. */

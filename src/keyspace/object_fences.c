@@ -465,31 +465,20 @@ uint64_t object_rank(struct object *o, uint8_t space, struct bytes subkey)
     return rank;
 }
 
-static void skip(struct object_cursor *cursor, uint64_t count, struct bytes *subkey)
-{
-    struct bytes value;
-    for (; count > 0; count--) {
-        count -= object_leap(cursor, count - 1, BYTES_NONE);
-        const bool is_there = object_next(cursor, subkey, &value);
-        CHECK(is_there);
-    }
-}
-
 /* From the nearer end, or from the block's begin. */
 static void seek_by_steps(struct object *o, struct object_cursor *cursor, uint8_t space,
                           uint64_t index)
 {
-    struct bytes subkey = BYTES_NONE;
     const uint64_t behind = o->count - 1 - index;
     const enum direction direction = cursor->direction;
     if (index <= behind) {
         object_seek(o, cursor, space, BYTES_NONE, direction);
-        skip(cursor, index, &subkey);
+        object_skip(cursor, index);
         return;
     }
     struct object_cursor back;
     object_seek(o, &back, space, BYTES_NONE, direction == FORWARD ? BACKWARD : FORWARD);
-    skip(&back, behind + 1, &subkey);
+    const struct bytes subkey = object_skip(&back, behind + 1);
     object_seek(o, cursor, space, subkey, direction);
     object_cursor_close(&back);
 }
@@ -497,13 +486,12 @@ static void seek_by_steps(struct object *o, struct object_cursor *cursor, uint8_
 /* false: many deleted rows lie above the highest member; no cursor is open. */
 static bool seek_from_top(struct object *zset, struct object_cursor *cursor, uint64_t index)
 {
-    struct bytes subkey;
     object_seek(zset, cursor, SPACE_SCORE, BYTES_NONE, BACKWARD);
     if (!cache_cursor_is_near_last(&cursor->rows)) {
         object_cursor_close(cursor);
         return false;
     }
-    skip(cursor, index, &subkey);
+    object_skip(cursor, index);
     return true;
 }
 
@@ -517,11 +505,10 @@ void object_seek_index(struct object *o, struct object_cursor *cursor, uint8_t s
         return;
     }
     struct path p;
-    struct bytes subkey = BYTES_NONE;
     descend_to_index(o, direction == FORWARD ? index : o->count - 1 - index, &p);
     if (direction == FORWARD) {
         object_seek(o, cursor, space, p.lower, FORWARD);
-        skip(cursor, index - p.before, &subkey);
+        object_skip(cursor, index - p.before);
         return;
     }
     const uint64_t steps = o->count - index - p.before;
@@ -531,7 +518,7 @@ void object_seek_index(struct object *o, struct object_cursor *cursor, uint8_t s
     }
     struct object_cursor there;
     object_seek(o, &there, space, p.lower, FORWARD);
-    skip(&there, steps, &subkey);
+    const struct bytes subkey = object_skip(&there, steps);
     if (index == 0)
         cache_cursor_note_last(&there.rows);
     object_seek(o, cursor, space, subkey, BACKWARD);

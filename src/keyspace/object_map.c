@@ -161,6 +161,17 @@ bool object_next(struct object_cursor *cursor, struct bytes *subkey, struct byte
     return false;
 }
 
+struct bytes object_skip(struct object_cursor *cursor, uint64_t count)
+{
+    struct bytes subkey = BYTES_NONE, value;
+    for (; count > 0; count--) {
+        count -= object_leap(cursor, count - 1, BYTES_NONE);
+        const bool is_there = object_next(cursor, &subkey, &value);
+        CHECK(is_there);
+    }
+    return subkey;
+}
+
 uint64_t object_cursor_hash(const struct object_cursor *cursor)
 {
     CHECK(!cursor->packed);

@@ -756,6 +756,21 @@ static void base64_gives_the_published_texts_and_reads_no_others(void **state)
     buf_clear(&bytes);
 }
 
+/* Nodes of all versions have to draw the same. */
+static void prng_rejects_the_lowest_numbers_that_would_bias_it(void **state)
+{
+    (void)state;
+    const uint64_t quarter = (uint64_t)1 << 62;
+    struct prng p, twin;
+    prng_seed(&p, 1);
+    prng_seed(&twin, 1);
+    for (int i = 0; i < 1000; i++) {
+        const uint64_t x = prng_next(&twin);
+        if (x >= quarter)
+            assert_int_equal(prng_below(&p, 3 * quarter), x % (3 * quarter));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -787,6 +802,7 @@ int main(void)
         cmocka_unit_test(a_heap_gives_what_sorting_gives),
         cmocka_unit_test(a_queue_keeps_order_and_lets_go_from_amid),
         cmocka_unit_test(the_boot_clock_does_not_go_back),
+        cmocka_unit_test(prng_rejects_the_lowest_numbers_that_would_bias_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
