@@ -71,16 +71,38 @@ static bool read_element(const struct object *o, struct bytes image, size_t offs
     return true;
 }
 
-bool packed_next(const struct object *o, struct bytes image, size_t *offset, struct element *e)
+/* Searches pay this for each element. So the usual one, with sizes of one byte, is read without a
+ * call, and stays in registers. */
+static inline __attribute__((always_inline)) bool
+next_element(const struct object *o, struct bytes image, size_t *offset, struct element *e)
 {
+    const uint8_t *start = image.data;
     const size_t at = MAX(*offset, (size_t)HEADER_SIZE);
     if (image.size <= HEADER_SIZE || at == image.size)
         return false;
-    CHECK(at < image.size);
-    const bool is_whole = read_element(o, image, at, e);
-    CHECK(is_whole);
+    const size_t subkey = at + has_spaces(o) + 1;
+    CHECK(subkey < image.size);
+    const size_t value = subkey + start[subkey - 1] + 1;
+    if (start[subkey - 1] < 0x80 && value <= image.size && start[value - 1] < 0x80) {
+        e->offset = at;
+        e->end = value + start[value - 1];
+        e->space = has_spaces(o) ? start[at] : space_of_type(o->type);
+        e->subkey = bytes_of(start + subkey, start[subkey - 1]);
+        e->value = bytes_of(start + value, start[value - 1]);
+        CHECK(e->end <= image.size);
+    } else {
+        struct element large;
+        const bool is_whole = read_element(o, image, at, &large);
+        CHECK(is_whole);
+        *e = large;
+    }
     *offset = e->end;
     return true;
+}
+
+bool packed_next(const struct object *o, struct bytes image, size_t *offset, struct element *e)
+{
+    return next_element(o, image, offset, e);
 }
 
 bool packed_is_whole(const struct object *o, struct bytes image)
@@ -93,7 +115,7 @@ bool packed_is_whole(const struct object *o, struct bytes image)
 }
 
 /* The view that space has of an element: a zset's is stored by score alone. */
-static bool view(const struct object *o, uint8_t space, struct element *e)
+static inline bool view(const struct object *o, uint8_t space, struct element *e)
 {
     if (space == SPACE_MEMBER && o->type == TYPE_ZSET) {
         CHECK(e->subkey.size >= SCORE_SIZE);
@@ -104,12 +126,30 @@ static bool view(const struct object *o, uint8_t space, struct element *e)
     return e->space == space;
 }
 
-static bool find(const struct object *o, uint8_t space, struct bytes subkey, struct element *e)
+/* As bytes_equal() and bytes_compare(), but most subkeys are told apart without a call: names and
+ * numbers differ at their end, positions and scores within 8 bytes. */
+static inline bool subkeys_equal(struct bytes a, struct bytes b)
+{
+    return a.size == b.size &&
+           (a.size == 0 || bytes_data(a)[a.size - 1] == bytes_data(b)[a.size - 1]) &&
+           bytes_equal(a, b);
+}
+
+static inline int compare_subkeys(struct bytes a, struct bytes b)
+{
+    if (MIN(a.size, b.size) < sizeof(uint64_t) || get_be64(a.data) == get_be64(b.data))
+        return bytes_compare(a, b);
+    return get_be64(a.data) < get_be64(b.data) ? -1 : 1;
+}
+
+static bool find(const struct object *o, uint8_t space, struct bytes subkey, struct element *found)
 {
     size_t offset = 0;
-    while (packed_next(o, o->packed, &offset, e))
-        if (view(o, space, e) && bytes_equal(e->subkey, subkey))
+    for (struct element e; next_element(o, o->packed, &offset, &e);)
+        if (view(o, space, &e) && subkeys_equal(e.subkey, subkey)) {
+            *found = e;
             return true;
+        }
     return false;
 }
 
@@ -128,31 +168,52 @@ static bool is_by_insertion(const struct object *o)
     return o->type == TYPE_HASH || (o->type == TYPE_SET && o->encoding != ENCODING_INTSET);
 }
 
-static bool is_behind(const struct object *o, const struct element *e, uint8_t space,
-                      struct bytes subkey)
+/* Whether the walk order of space is the order of its subkeys. */
+static bool is_by_subkey(const struct object *o, uint8_t space)
 {
-    if (o->encoding == ENCODING_INTSET) {
-        int64_t a, b;
-        const bool are_numbers = bytes_to_int64(e->subkey, &a) && bytes_to_int64(subkey, &b);
-        CHECK(are_numbers);
-        return a > b;
-    }
-    if (e->space != space)
-        return e->space > space;
-    return bytes_compare(e->subkey, subkey) > 0;
+    return !space_is_hashed(space) && !is_by_insertion(o);
 }
 
-/* Where a new element is to stand. */
+/* Of two different texts that bytes_to_int64() takes, which have no leading zeros. */
+static bool is_higher_number(struct bytes a, struct bytes b)
+{
+    const bool is_negative = bytes_data(a)[0] == '-';
+    if (is_negative != (bytes_data(b)[0] == '-'))
+        return !is_negative;
+    return (a.size == b.size ? compare_subkeys(a, b) > 0 : a.size > b.size) != is_negative;
+}
+
+static bool is_before(const struct object *o, const struct element *e, uint8_t space,
+                      struct bytes subkey)
+{
+    if (o->encoding == ENCODING_INTSET)
+        return is_higher_number(subkey, e->subkey);
+    if (e->space != space)
+        return e->space < space;
+    return compare_subkeys(e->subkey, subkey) < 0;
+}
+
+/* Where a new element is to stand; if is_by_subkey(), also where an old one does. */
 static size_t place_of(const struct object *o, uint8_t space, struct bytes subkey)
 {
     if (is_by_insertion(o))
         return MAX(o->packed.size, (size_t)HEADER_SIZE);
     size_t offset = 0;
     struct element e;
-    while (packed_next(o, o->packed, &offset, &e))
-        if (is_behind(o, &e, space, subkey))
+    int64_t number;
+    const bool fits = o->encoding != ENCODING_INTSET || bytes_to_int64(subkey, &number);
+    CHECK(fits);
+    while (next_element(o, o->packed, &offset, &e))
+        if (!is_before(o, &e, space, subkey))
             return e.offset;
     return MAX(o->packed.size, (size_t)HEADER_SIZE);
+}
+
+static bool stands_at(const struct object *o, size_t offset, const struct element *wanted,
+                      struct element *found)
+{
+    return packed_next(o, o->packed, &offset, found) && found->space == wanted->space &&
+           bytes_equal(found->subkey, wanted->subkey);
 }
 
 /* Makes the old_size bytes at offset new_size bytes, not yet filled. */
@@ -214,7 +275,10 @@ enum packed_outcome packed_put(struct object *o, uint8_t space, struct bytes sub
                                struct bytes value)
 {
     struct element old, new = {.space = space, .subkey = subkey, .value = value};
-    const bool is_there = find(o, space, subkey, &old);
+    const bool by_subkey = is_by_subkey(o, space); /* then one search does for both */
+    const size_t place = by_subkey ? place_of(o, space, subkey) : 0;
+    const bool is_there =
+        by_subkey ? stands_at(o, place, &new, &old) : find(o, space, subkey, &old);
     const size_t old_size = is_there ? old.end - old.offset : 0;
     const bool is_zset = o->type == TYPE_ZSET;
     if (is_zset && is_there && bytes_equal(old.value, value))
@@ -236,7 +300,7 @@ enum packed_outcome packed_put(struct object *o, uint8_t space, struct bytes sub
     } else if (is_there) {
         write_element(o, old.offset, old_size, &new);
     } else {
-        write_element(o, place_of(o, space, subkey), 0, &new);
+        write_element(o, by_subkey ? place : place_of(o, space, subkey), 0, &new);
     }
     count_by(o, !is_there && space_is_counted(space) ? 1 : 0);
     return is_there ? PACKED_REPLACED : PACKED_NEW;
@@ -272,12 +336,6 @@ void packed_make_timed(struct object *o)
 
 /* --- walks ----------------------------------------------------------------------------------- */
 
-/* Whether the walk order of space is the order of its subkeys. */
-static bool is_by_subkey(const struct object *o, uint8_t space)
-{
-    return !space_is_hashed(space) && !is_by_insertion(o);
-}
-
 void packed_seek(struct object *o, struct object_cursor *cursor, struct bytes from)
 {
     cursor->borrowed = o->packed;
@@ -287,10 +345,10 @@ void packed_seek(struct object *o, struct object_cursor *cursor, struct bytes fr
     }
     const bool by_subkey = is_by_subkey(o, cursor->space);
     size_t offset = 0, before = 0, upto = 0, same = SIZE_MAX; /* elements < from; <= from */
-    for (struct element e; packed_next(o, cursor->borrowed, &offset, &e);) {
+    for (struct element e; next_element(o, cursor->borrowed, &offset, &e);) {
         if (!view(o, cursor->space, &e))
             continue;
-        const int order = bytes_compare(e.subkey, from);
+        const int order = compare_subkeys(e.subkey, from);
         before += order < 0;
         upto += order <= 0;
         if (order == 0)
