@@ -181,20 +181,39 @@ static struct bytes next_piece(struct bit_walk *w)
     return bytes_of(w->piece, stored.size);
 }
 
+static inline __attribute__((always_inline)) int64_t ones_in(struct bytes piece)
+{
+    int64_t count = 0;
+    size_t i = 0;
+    for (; i + 8 <= piece.size; i += 8)
+        count += __builtin_popcountll(get_le64(bytes_data(piece) + i));
+    for (; i < piece.size; i++)
+        count += __builtin_popcount(bytes_data(piece)[i]);
+    return count;
+}
+
+#if defined(__x86_64__) /* whose baseline lacks the instruction: each word would be a call */
+__attribute__((target("popcnt"))) static int64_t ones_by_instruction(struct bytes piece)
+{
+    return ones_in(piece);
+}
+#endif
+
+static int64_t count_ones(struct bytes piece)
+{
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("popcnt"))
+        return ones_by_instruction(piece);
+#endif
+    return ones_in(piece);
+}
+
 static int64_t count_bits(struct object *o, struct bit_range range)
 {
     struct bit_walk w = {.o = o, .range = range, .next = (size_t)range.first / 8};
     int64_t count = 0;
-    for (struct bytes piece = next_piece(&w); piece.size > 0; piece = next_piece(&w)) {
-        size_t i = 0;
-        for (; i + 8 <= piece.size; i += 8) {
-            uint64_t word;
-            memcpy(&word, bytes_data(piece) + i, sizeof(word));
-            count += __builtin_popcountll(word);
-        }
-        for (; i < piece.size; i++)
-            count += __builtin_popcount(bytes_data(piece)[i]);
-    }
+    for (struct bytes piece = next_piece(&w); piece.size > 0; piece = next_piece(&w))
+        count += count_ones(piece);
     return count;
 }
 
