@@ -168,11 +168,12 @@ bool object_get(struct object *o, uint8_t space, struct bytes subkey, struct byt
 /* For one of any number of look-ups, as cache_glance(): value is borrowed until the next call on
  * any object. Not for a hash's fields. */
 bool object_glance(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
-/* object_glance() in SPACE_MEMBER, quicker where the members come from a walk of another large
- * object. o must not change or move until the end. A join begins as { 0 }. */
+/* object_glance() in SPACE_MEMBER, quicker if o is packed, or the members come from a walk of
+ * another large object. o must not change or move until the end. A join begins as { 0 }. */
 struct object_join {
     struct join_walk *walk;
-    uint64_t misses;
+    struct packed_index *index;
+    uint64_t misses, searches;
 };
 bool object_join_get(struct object *o, struct object_join *j, struct bytes member,
                      struct bytes *value);

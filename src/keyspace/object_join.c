@@ -2,13 +2,17 @@
  *
  * A look-up in the store costs as much as ten steps of a walk, and the members of all large sets
  * are ordered by the same hash. So once look-ups have gone to the store, a walk goes along with
- * them, for as long as they come in order and close enough to each other. */
+ * them, for as long as they come in order and close enough to each other.
+ *
+ * A packed set is searched from its front, so it gets an index once that has happened often. */
 
 #include "keyspace/object_rows.h"
 
 #include <stdlib.h>
 
 #define MISSES_MIN 32
+#define SEARCHES_MIN 8 /* cost about as much as making an index */
+#define INDEXED_MIN 16 /* members */
 #define STEPS_PER_LOOKUP 8
 #define WALKS_MAX 16 /* at once: each holds blocks of the store */
 
@@ -52,6 +56,12 @@ bool object_join_get(struct object *o, struct object_join *j, struct bytes membe
                      struct bytes *value)
 {
     struct keyspace *k = o->keyspace;
+    if (object_is_packed(o) && o->count >= INDEXED_MIN && j->searches++ == SEARCHES_MIN)
+        j->index = packed_index_new(o);
+    if (j->index != NULL) {
+        k->touched++;
+        return packed_index_get(o, j->index, member, value);
+    }
     if (j->misses == MISSES_MIN && member.size > 0) { /* no walk begins at an empty one */
         j->misses++;                                  /* once */
         j->walk = k->join_walks < WALKS_MAX ? begin_walk(o, member) : NULL;
@@ -71,6 +81,8 @@ bool object_join_get(struct object *o, struct object_join *j, struct bytes membe
 
 void object_join_end(struct object *o, struct object_join *j)
 {
+    free(j->index);
+    j->index = NULL;
     if (j->walk == NULL)
         return;
     object_cursor_close(&j->walk->cursor);

@@ -8,6 +8,9 @@
 
 #include "keyspace/object_rows.h"
 
+#include "base/crc32c.h"
+
+#define INDEX_SLOTS (2 * OBJECT_PACKED_COUNT)
 #define HEADER_SIZE 2
 #define LENGTH_MAX 5
 
@@ -157,6 +160,43 @@ bool packed_get(const struct object *o, uint8_t space, struct bytes subkey, stru
 {
     struct element e;
     const bool is_there = find(o, space, subkey, &e);
+    *value = is_there ? e.value : BYTES_NONE;
+    return is_there;
+}
+
+/* Linear probing. The hash needs no secret: at worst a look-up sees all members, as find() does. */
+struct packed_index {
+    uint32_t offsets[INDEX_SLOTS]; /* 0: free */
+};
+
+/* The slot that has member, which is *e then, or the free one for it. */
+static uint32_t index_slot(const struct object *o, const struct packed_index *index,
+                           struct bytes member, struct element *e)
+{
+    for (uint32_t slot = crc32c(0, member) % INDEX_SLOTS;; slot = (slot + 1) % INDEX_SLOTS) {
+        size_t offset = index->offsets[slot];
+        if (offset == 0 || (packed_next(o, o->packed, &offset, e) && view(o, SPACE_MEMBER, e) &&
+                            subkeys_equal(e->subkey, member)))
+            return slot;
+    }
+}
+
+struct packed_index *packed_index_new(const struct object *o)
+{
+    CHECK(o->count <= OBJECT_PACKED_COUNT);
+    struct packed_index *index = xcalloc(1, sizeof(*index));
+    size_t offset = 0;
+    for (struct element e, other; packed_next(o, o->packed, &offset, &e);)
+        if (view(o, SPACE_MEMBER, &e))
+            index->offsets[index_slot(o, index, e.subkey, &other)] = (uint32_t)e.offset;
+    return index;
+}
+
+bool packed_index_get(const struct object *o, const struct packed_index *index, struct bytes member,
+                      struct bytes *value)
+{
+    struct element e = {0};
+    const bool is_there = index->offsets[index_slot(o, index, member, &e)] != 0;
     *value = is_there ? e.value : BYTES_NONE;
     return is_there;
 }

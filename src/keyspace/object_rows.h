@@ -90,6 +90,11 @@ bool packed_is_whole(const struct object *o, struct bytes image);
 void packed_make_timed(struct object *o);
 bool packed_get(const struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
 
+/* A hash table of the members, which holds until o changes; for free(). */
+struct packed_index *packed_index_new(const struct object *o);
+bool packed_index_get(const struct object *o, const struct packed_index *index, struct bytes member,
+                      struct bytes *value);
+
 enum packed_outcome { PACKED_NEW, PACKED_REPLACED, PACKED_FULL };
 enum packed_outcome packed_put(struct object *o, uint8_t space, struct bytes subkey,
                                struct bytes value);

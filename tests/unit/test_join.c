@@ -85,6 +85,29 @@ static uint64_t join(const char *name, enum direction direction)
     return (cache_misses(w.cache) - misses) * 100 / count;
 }
 
+static void a_packed_set_gets_an_index(void **state)
+{
+    (void)state;
+    enum { EVERY = MEMBERS / OBJECT_PACKED_COUNT + 1 };
+    struct object o;
+    struct object_join j = {0};
+    change("small", EVERY, true);
+    object_open(w.k, 0, BYTES("small"), &o);
+    assert_int_equal(object_count(&o), OBJECT_PACKED_COUNT);
+    const uint64_t touched = keyspace_touched(w.k);
+    for (uint64_t n = 0; n < MEMBERS; n++) {
+        uint8_t number[8];
+        struct bytes value;
+        put_be64(number, n);
+        assert_int_equal(object_join_get(&o, &j, bytes_of(number, 8), &value), n % EVERY == 0);
+        assert_true(n % EVERY != 0 || bytes_equal(value, bytes_of(number, 8)));
+    }
+    assert_non_null(j.index);
+    assert_int_equal(keyspace_touched(w.k) - touched, MEMBERS);
+    object_join_end(&o, &j);
+    object_close(&o);
+}
+
 static void look_ups_in_order_become_a_walk(void **state)
 {
     (void)state;
@@ -142,6 +165,7 @@ static void leaps_change_neither_results_nor_charges(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_packed_set_gets_an_index),
         TEST(look_ups_in_order_become_a_walk),
         TEST(those_far_apart_or_out_of_order_do_not),
         TEST(leaps_change_neither_results_nor_charges),
