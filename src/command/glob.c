@@ -98,3 +98,12 @@ bool glob_match(struct bytes pattern, struct bytes text, bool ignore_case)
         at++;
     return at == pattern.size;
 }
+
+struct bytes glob_prefix(struct bytes pattern)
+{
+    const struct bytes special = BYTES("*?[\\");
+    size_t size = 0;
+    while (size < pattern.size && !memchr(special.data, bytes_data(pattern)[size], special.size))
+        size++;
+    return bytes_of(pattern.data, size);
+}

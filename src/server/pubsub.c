@@ -30,6 +30,7 @@ void pubsub_init(struct pubsub *p)
     dict_init(&p->pairs, pair_of_node);
     for (int kind = 0; kind < TOPIC_KINDS; kind++)
         dict_init(&p->topics[kind], name_of_node);
+    prefix_index_init(&p->patterns);
     queue_init(&p->news);
 }
 
@@ -37,6 +38,8 @@ static void topic_free(struct pubsub *p, struct topic *t)
 {
     CHECK(queue_is_empty(&t->subscriptions));
     dict_remove(&p->topics[t->kind], &t->node);
+    if (t->kind == TOPIC_PATTERN)
+        prefix_index_remove(&p->patterns, &t->entry);
     if (t->is_news)
         queue_remove(&t->news_node);
     free(t->remotes);
@@ -46,11 +49,14 @@ static void topic_free(struct pubsub *p, struct topic *t)
 void pubsub_clear(struct pubsub *p)
 {
     for (int kind = 0; kind < TOPIC_KINDS; kind++) {
-        struct dict_node *node;
-        while ((node = dict_first(&p->topics[kind])) != NULL)
+        struct dict_node *node = dict_first(&p->topics[kind]), *next;
+        for (; node != NULL; node = next) {
+            next = dict_next(&p->topics[kind], node);
             topic_free(p, topic_of_node(node));
+        }
         dict_clear(&p->topics[kind]);
     }
+    prefix_index_clear(&p->patterns);
     dict_clear(&p->pairs);
     buf_clear(&p->message[0]);
     buf_clear(&p->message[1]);
@@ -75,6 +81,8 @@ static struct topic *topic_need(struct server *s, enum topic_kind kind, struct b
         memcpy(t->name, name.data, name.size);
     queue_init(&t->subscriptions);
     dict_add(&s->pubsub.topics[kind], &t->node);
+    if (kind == TOPIC_PATTERN)
+        prefix_index_add(&s->pubsub.patterns, &t->entry, glob_prefix(name));
     return t;
 }
 
@@ -295,10 +303,9 @@ static uint64_t for_topics(struct server *s, const struct message *m,
         sum += see(s, t, m);
     if (m->kind == TOPIC_SHARD)
         return sum;
-    const struct dict *patterns = &s->pubsub.topics[TOPIC_PATTERN];
-    const struct dict_node *node = dict_first(patterns);
-    for (; node != NULL; node = dict_next(patterns, node)) {
-        const struct topic *pattern = container_of(node, struct topic, node);
+    const struct prefix_entry *entry = NULL;
+    while ((entry = prefix_index_next(&s->pubsub.patterns, m->channel, entry)) != NULL) {
+        const struct topic *pattern = container_of(entry, struct topic, entry);
         if (glob_match(topic_name(pattern), m->channel, false))
             sum += see(s, pattern, m);
     }

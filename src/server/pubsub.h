@@ -17,6 +17,7 @@
 
 #include "base/buf.h"
 #include "base/dict.h"
+#include "base/prefix_index.h"
 #include "base/queue.h"
 #include "node/shard.h"
 
@@ -36,6 +37,7 @@ struct remote_count {
 struct topic {
     struct dict_node node;
     struct queue_node news_node; /* in pubsub.news while is_news */
+    struct prefix_entry entry;   /* of a pattern: in pubsub.patterns */
     struct queue subscriptions;
     struct remote_count *remotes;
     uint64_t local, remote;
@@ -64,6 +66,7 @@ struct pubsub_node {
 
 struct pubsub {
     struct dict topics[TOPIC_KINDS];
+    struct prefix_index patterns; /* by glob_prefix() */
     struct dict pairs;            /* struct subscription, by struct subscription_pair */
     uint64_t active[TOPIC_KINDS]; /* topics with a subscriber somewhere */
     uint64_t subscriptions;       /* of this node, all kinds */

@@ -5,6 +5,8 @@
 #include <unistd.h>
 #include "conn_world.h"
 #include "base/encode.h"
+#include "base/prng.h"
+#include "command/glob.h"
 #include "resp/resp_write.h"
 
 /* A second connection in the place of the first, for send_text() and received(). */
@@ -283,6 +285,39 @@ static void a_message_too_large_for_other_nodes_is_refused(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+/* Some begin alike for about as many bytes as are indexed. */
+static struct bytes some_name(struct prng *p, char text[static 140])
+{
+    static const char letters[] = "aaabb*?[]\\"; /* and NUL */
+    size_t size = prng_chance(p, 1, 3) ? 126 : 0;
+    memset(text, 'a', size);
+    for (uint64_t more = prng_below(p, 5); more > 0; more--)
+        text[size++] = letters[prng_below(p, sizeof(letters))];
+    return bytes_of(text, size);
+}
+
+static void all_patterns_that_match_are_found_while_they_come_and_go(void **state)
+{
+    struct world *w = *state;
+    enum { NODES = 40 }; /* each with one pattern */
+    char texts[NODES][140], channel[140];
+    struct topic_news told[NODES] = {0};
+    struct prng p;
+    prng_seed(&p, 1);
+    for (int step = 0; step < 20000; step++) {
+        const uint64_t n = prng_below(&p, step < 5000 ? 2 : NODES);
+        told[n].count = 0;
+        pubsub_note_remote(w->server, &told[n]);
+        told[n] = (struct topic_news){TOPIC_PATTERN, some_name(&p, texts[n]), n + 2, n + 1};
+        pubsub_note_remote(w->server, &told[n]);
+        const struct message m = {TOPIC_CHANNEL, some_name(&p, channel), BYTES("text")};
+        uint64_t receivers = 0;
+        for (int i = 0; i < NODES; i++)
+            receivers += glob_match(told[i].name, m.channel, false) ? told[i].count : 0;
+        assert_int_equal(pubsub_remote_receivers(w->server, &m), receivers);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -298,6 +333,7 @@ int main(void)
         TEST(messages_of_other_nodes_reach_subscribers_here),
         TEST(any_bytes_of_a_node_are_survived),
         TEST(a_message_too_large_for_other_nodes_is_refused),
+        TEST(all_patterns_that_match_are_found_while_they_come_and_go),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
