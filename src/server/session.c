@@ -142,29 +142,58 @@ void session_multi_end(struct session *s)
 
 /* --- watched keys ----------------------------------------------------------------------------- */
 
+struct watched_key {
+    struct dict_node node;
+    size_t size;
+    char name[]; /* the selected database, then the key */
+};
+
+static struct bytes watched_name(const struct dict_node *node)
+{
+    const struct watched_key *key = container_of(node, struct watched_key, node);
+    return bytes_of(key->name, key->size);
+}
+
+static struct watched_key *watched_key_new(const struct watch *watch)
+{
+    const size_t size = sizeof(watch->selected) + watch->key.size;
+    struct watched_key *key = xmalloc(sizeof(*key) + size);
+    *key = (struct watched_key){.size = size};
+    memcpy(key->name, &watch->selected, sizeof(watch->selected));
+    if (watch->key.size > 0)
+        memcpy(key->name + sizeof(watch->selected), watch->key.data, watch->key.size);
+    return key;
+}
+
 bool session_watch(struct session *s, const struct watch *watch)
 {
-    for (uint32_t i = 0; i < s->watch_count; i++)
-        if (s->watches[i].selected == watch->selected && bytes_equal(s->watches[i].key, watch->key))
-            return true; /* the first look counts */
-    if (s->watch_count == SESSION_WATCHES_MAX)
-        return false;
+    if (s->watch_capacity == 0)
+        dict_init(&s->watched, watched_name);
+    struct watched_key *key = watched_key_new(watch);
+    const struct bytes name = watched_name(&key->node);
+    const bool is_watched = dict_find(&s->watched, name) != NULL; /* the first look counts */
+    if (is_watched || s->watch_count == SESSION_WATCHES_MAX) {
+        free(key);
+        return is_watched;
+    }
     if (s->watch_count == s->watch_capacity) {
         s->watch_capacity = MAX(4, 2 * s->watch_capacity);
         s->watches = xrealloc(s->watches, s->watch_capacity * sizeof(*s->watches));
     }
-    char *key = xmalloc(watch->key.size);
-    if (watch->key.size > 0)
-        memcpy(key, watch->key.data, watch->key.size);
+    dict_add(&s->watched, &key->node);
     s->watches[s->watch_count] = *watch;
-    s->watches[s->watch_count++].key = bytes_of(key, watch->key.size);
+    s->watches[s->watch_count++].key = bytes_from(name, sizeof(watch->selected));
     return true;
 }
 
 void session_unwatch(struct session *s)
 {
-    for (uint32_t i = 0; i < s->watch_count; i++)
-        free((void *)s->watches[i].key.data);
+    struct dict_node *node = dict_first(&s->watched), *next;
+    for (; node != NULL; node = next) {
+        next = dict_next(&s->watched, node);
+        free(container_of(node, struct watched_key, node));
+    }
+    dict_clear(&s->watched);
     s->watch_count = 0;
 }
 

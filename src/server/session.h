@@ -13,6 +13,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/dict.h"
 #include "machine/entry.h"
 
 #define SESSION_QUEUE_MAX (1u << 20)     /* commands of one transaction */
@@ -45,8 +46,9 @@ struct session {
     uint32_t queue_count, queue_capacity;
     struct buf secrets;   /* size:4 bytes each; the queue, and the log, have where each begins */
 
-    struct watch *watches; /* keys are owned */
+    struct watch *watches; /* keys lie in watched */
     uint32_t watch_count, watch_capacity;
+    struct dict watched;   /* initialized at the first watch */
 };
 
 /* The database of the next command. */

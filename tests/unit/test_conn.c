@@ -1023,6 +1023,23 @@ static void the_thread_that_has_the_rows_asks_for_large_pages(void **state)
 #endif
 }
 
+static void a_key_is_watched_once_in_each_database_up_to_the_limit(void **state)
+{
+    struct world *w = *state;
+    struct session *s = &w->conn->session;
+    for (uint32_t i = 0; i <= SESSION_WATCHES_MAX; i++) {
+        const uint32_t name = i / 2;
+        struct watch watch = {.selected = i % 2, .stamp = 1, .key = bytes_of(&name, sizeof(name))};
+        assert_int_equal(session_watch(s, &watch), i < SESSION_WATCHES_MAX);
+        watch.stamp = 2;
+        assert_int_equal(session_watch(s, &watch), i < SESSION_WATCHES_MAX);
+        assert_int_equal(s->watches[s->watch_count - 1].stamp, 1);
+    }
+    session_unwatch(s);
+    assert_true(session_watch(s, &(struct watch){.key = BYTES("\0\0\0\0")}));
+    assert_int_equal(s->watch_count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1075,6 +1092,7 @@ int main(void)
         TEST(a_watched_key_that_came_and_went_fails_the_exec),
         TEST(a_watch_that_cannot_be_confirmed_watches_nothing),
         TEST(the_thread_that_has_the_rows_asks_for_large_pages),
+        TEST(a_key_is_watched_once_in_each_database_up_to_the_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
