@@ -1,5 +1,8 @@
 /* local_tracking.c -- CLIENT TRACKING, CACHING, TRACKINGINFO, GETREDIR. */
 
+#include <stdlib.h>
+
+#include "base/panic.h"
 #include "server/local.h"
 
 /* --- TRACKING --------------------------------------------------------------------------------- */
@@ -75,26 +78,62 @@ static void refuse_prefix(struct exec *x, struct bytes prefix, const char *with,
                  other.size == 0 ? "" : (const char *)other.data);
 }
 
+struct placed_prefix {
+    struct bytes text;
+    size_t place;
+};
+
+static int compare_prefixes(const void *a, const void *b)
+{
+    const struct placed_prefix *left = a, *right = b;
+    return bytes_compare(left->text, right->text);
+}
+
+/* The first of o's prefixes that overlaps another, or one of own; if none does, its last. */
+static size_t first_overlap(const struct tracking_options *o, const struct bytes *own,
+                            size_t own_count)
+{
+    const size_t given = o->prefix_count, count = given + own_count;
+    struct placed_prefix *all = xmalloc(count * sizeof(*all));
+    for (size_t i = 0; i < count; i++)
+        all[i] = (struct placed_prefix){i < given ? o->prefixes[i] : own[i - given], i};
+    qsort(all, count, sizeof(*all), compare_prefixes); /* each is followed by its extensions */
+    size_t first = given - 1;
+    for (size_t i = 1, root = 0; i < count; i++)
+        if (bytes_has_prefix(all[i].text, all[root].text))
+            first = MIN(first, MIN(all[i].place, all[root].place));
+        else
+            root = i;
+    free(all);
+    return first;
+}
+
+/* False: it has replied. */
+static bool is_apart(struct exec *x, struct bytes prefix, const char *with,
+                     const struct bytes *others, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (bytes_has_prefix(prefix, others[i]) || bytes_has_prefix(others[i], prefix)) {
+            refuse_prefix(x, prefix, with, others[i]);
+            return false;
+        }
+    return true;
+}
+
 static bool prefixes_are_apart(const struct conn *c, struct exec *x,
                                const struct tracking_options *o)
 {
-    for (size_t i = 0; i < o->prefix_count; i++) {
-        const struct bytes prefix = o->prefixes[i];
-        bool found;
-        const struct bytes own = tracking_overlap(c, prefix, &found);
-        if (found) {
-            refuse_prefix(x, prefix, "an existing", own);
-            return false;
-        }
-        for (size_t j = i + 1; j < o->prefix_count; j++) {
-            const struct bytes other = o->prefixes[j];
-            if (!bytes_has_prefix(prefix, other) && !bytes_has_prefix(other, prefix))
-                continue;
-            refuse_prefix(x, prefix, "another provided", other);
-            return false;
-        }
-    }
-    return true;
+    if (o->prefix_count == 0)
+        return true;
+    size_t count;
+    struct bytes *own = tracking_prefixes(c, &count);
+    const size_t i = o->prefix_count == 1 ? 0 : first_overlap(o, own, count);
+    const struct bytes *suspect = &o->prefixes[i];
+    const bool are_apart =
+        is_apart(x, *suspect, "an existing", own, count) &&
+        is_apart(x, *suspect, "another provided", suspect + 1, o->prefix_count - i - 1);
+    free(own);
+    return are_apart;
 }
 
 void client_tracking(struct server *s, struct conn *c, struct exec *x)
@@ -186,9 +225,9 @@ void client_trackinginfo(struct server *s, struct conn *c, struct exec *x)
     reply_bulk_string(x, "redirect");
     reply_int64(x, redirection(c));
     reply_bulk_string(x, "prefixes");
-    struct bytes prefix;
-    begun = reply_array_begin(x);
-    for (count = 0; tracking_prefix(c, count, &prefix); count++)
-        reply_bulk(x, prefix);
-    reply_array_end(x, begun, count);
+    struct bytes *prefixes = tracking_prefixes(c, &count);
+    reply_array(x, count);
+    for (size_t i = 0; i < count; i++)
+        reply_bulk(x, prefixes[i]);
+    free(prefixes);
 }

@@ -25,7 +25,8 @@ struct changed_key {
 };
 
 struct prefix {
-    struct queue_node node; /* in tracking.prefixes */
+    struct prefix_entry entry; /* in tracking.prefixes */
+    struct queue_node in_due;  /* while changed has keys */
     struct queue uses;
     struct dict changed;
     uint32_t size;
@@ -54,7 +55,8 @@ void tracking_init(struct tracking *t)
 {
     *t = (struct tracking){0};
     dict_init(&t->keys, tracked_name);
-    queue_init(&t->prefixes);
+    prefix_index_init(&t->prefixes);
+    queue_init(&t->due);
 }
 
 void tracker_init(struct tracker *t)
@@ -83,7 +85,7 @@ static void forget_keys(struct tracking *t)
 
 void tracking_clear(struct tracking *t)
 {
-    CHECK(queue_is_empty(&t->prefixes));
+    prefix_index_clear(&t->prefixes);
     forget_keys(t);
 }
 
@@ -96,6 +98,8 @@ static struct bytes prefix_text(const struct prefix *p)
 
 static void forget_changed(struct prefix *p)
 {
+    if (p->changed.count > 0)
+        queue_remove(&p->in_due);
     struct dict_node *node = dict_first(&p->changed), *next;
     for (; node != NULL; node = next) {
         next = dict_next(&p->changed, node);
@@ -106,9 +110,9 @@ static void forget_changed(struct prefix *p)
 
 static struct prefix *prefix_need(struct tracking *t, struct bytes text)
 {
-    struct queue_node *node = queue_first(&t->prefixes);
-    for (; node != NULL; node = queue_next(&t->prefixes, node)) {
-        struct prefix *p = container_of(node, struct prefix, node);
+    struct prefix_entry *entry = NULL;
+    while ((entry = prefix_index_next(&t->prefixes, text, entry)) != NULL) {
+        struct prefix *p = container_of(entry, struct prefix, entry);
         if (bytes_equal(prefix_text(p), text))
             return p;
     }
@@ -120,7 +124,7 @@ static struct prefix *prefix_need(struct tracking *t, struct bytes text)
         memcpy(p->text, text.data, text.size);
     queue_init(&p->uses);
     dict_init(&p->changed, changed_name);
-    queue_push_back(&t->prefixes, &p->node);
+    prefix_index_add(&t->prefixes, &p->entry, text);
     t->prefix_count++;
     return p;
 }
@@ -135,7 +139,7 @@ static void use_end(struct tracking *t, struct prefix_use *use)
         return;
     forget_changed(p);
     dict_clear(&p->changed);
-    queue_remove(&p->node);
+    prefix_index_remove(&t->prefixes, &p->entry);
     t->prefix_count--;
     free(p);
 }
@@ -146,7 +150,7 @@ static bool use_prefix(struct conn *c, struct bytes text)
     if (p == NULL)
         return false;
     const struct queue *own = &c->tracker.prefixes;
-    struct queue_node *node = queue_first(own);
+    struct queue_node *node = text.size == 0 ? queue_first(own) : NULL; /* no other comes twice */
     for (; node != NULL; node = queue_next(own, node))
         if (container_of(node, struct prefix_use, in_conn)->prefix == p)
             return true;
@@ -188,25 +192,17 @@ void tracking_off(struct conn *c)
     tracker_init(t);
 }
 
-bool tracking_prefix(const struct conn *c, size_t n, struct bytes *prefix)
+struct bytes *tracking_prefixes(const struct conn *c, size_t *count)
 {
     const struct queue *own = &c->tracker.prefixes;
-    struct queue_node *node = queue_first(own);
-    for (size_t i = 0; i < n && node != NULL; i++)
-        node = queue_next(own, node);
-    if (node == NULL)
-        return false;
-    *prefix = prefix_text(container_of(node, struct prefix_use, in_conn)->prefix);
-    return true;
-}
-
-struct bytes tracking_overlap(const struct conn *c, struct bytes prefix, bool *found)
-{
-    struct bytes own = BYTES_NONE;
-    *found = false;
-    for (size_t i = 0; !*found && tracking_prefix(c, i, &own); i++)
-        *found = bytes_has_prefix(own, prefix) || bytes_has_prefix(prefix, own);
-    return *found ? own : BYTES_NONE;
+    const struct queue_node *node;
+    *count = 0;
+    for (node = queue_first(own); node != NULL; node = queue_next(own, node))
+        (*count)++;
+    struct bytes *all = xmalloc(*count * sizeof(*all)), *next = all;
+    for (node = queue_first(own); node != NULL; node = queue_next(own, node))
+        *next++ = prefix_text(container_of(node, struct prefix_use, in_conn)->prefix);
+    return all;
 }
 
 /* --- reads ------------------------------------------------------------------------------------ */
@@ -266,6 +262,8 @@ void tracking_begins(struct server *s, const struct exec *x)
 {
     const struct conn *c = x->client;
     const struct tracker *t = &c->tracker;
+    if (!x->in_script)
+        s->tracking.has_script_keys = false;
     if (!t->is_on || t->is_bcast || !(x->command->flags & CMD_READ) ||
         strcmp(x->command->group, "scripting") == 0)
         return;
@@ -273,9 +271,11 @@ void tracking_begins(struct server *s, const struct exec *x)
     if ((t->is_optin && !given) || (t->is_optout && given))
         return;
     /* A script that reads is taken to have read all keys it declares, as in Redis 7.0, and those
-     * that it did read, declared or not, as since 7.2. */
-    if (x->in_script)
+     * that it did read, declared or not, as since 7.2. Its changes are told when it has ended. */
+    if (x->in_script && !s->tracking.has_script_keys) {
         remember_all(&s->tracking, x->script, c->id);
+        s->tracking.has_script_keys = true;
+    }
     remember_all(&s->tracking, x, c->id);
 }
 
@@ -353,13 +353,14 @@ void tracking_changed(struct server *s, const struct exec *x, const struct key_c
     const struct conn *by = x->client;
     if (change->event_class == EVENT_KEY_MISS)
         return;
-    const struct queue_node *node = queue_first(&t->prefixes);
-    for (; node != NULL; node = queue_next(&t->prefixes, node)) {
-        struct prefix *p = container_of(node, struct prefix, node);
+    struct prefix_entry *entry = NULL;
+    while ((entry = prefix_index_next(&t->prefixes, change->key, entry)) != NULL) {
+        struct prefix *p = container_of(entry, struct prefix, entry);
         if (!bytes_has_prefix(change->key, prefix_text(p)))
             continue;
+        if (p->changed.count == 0)
+            queue_push_back(&t->due, &p->in_due);
         note_changed(p, change->key, by == NULL ? 0 : by->id);
-        t->is_due = true;
     }
     struct dict_node *found = dict_find(&t->keys, change->key);
     if (found != NULL)
@@ -401,8 +402,6 @@ static size_t write_changed(const struct prefix *p, uint64_t not_by, struct buf 
 static void tell_prefix(struct prefix *p)
 {
     struct buf all = {0}, others = {0};
-    if (p->changed.count == 0)
-        return;
     write_changed(p, 0, &all);
     const struct queue_node *node = queue_first(&p->uses);
     for (; node != NULL; node = queue_next(&p->uses, node)) {
@@ -432,10 +431,7 @@ static void limit_keys(struct server *s)
 void tracking_turn(struct server *s)
 {
     limit_keys(s);
-    if (!s->tracking.is_due)
-        return;
-    s->tracking.is_due = false;
-    const struct queue_node *node = queue_first(&s->tracking.prefixes);
-    for (; node != NULL; node = queue_next(&s->tracking.prefixes, node))
-        tell_prefix(container_of(node, struct prefix, node));
+    struct queue_node *node;
+    while ((node = queue_first(&s->tracking.due)) != NULL)
+        tell_prefix(container_of(node, struct prefix, in_due));
 }

@@ -13,6 +13,7 @@
 #define SERVER_TRACKING_H
 
 #include "base/dict.h"
+#include "base/prefix_index.h"
 #include "base/queue.h"
 
 struct conn;
@@ -23,11 +24,12 @@ struct server;
 #define TRACKING_PREFIXES_MAX 65536 /* of all clients */
 
 struct tracking {
-    struct dict keys;      /* struct tracked_key */
-    uint64_t items;        /* ids of all keys */
-    struct queue prefixes; /* struct prefix */
+    struct dict keys;             /* struct tracked_key */
+    uint64_t items;               /* ids of all keys */
+    struct prefix_index prefixes; /* struct prefix */
+    struct queue due;             /* those under which keys were changed in this turn */
     uint64_t prefix_count, clients;
-    bool is_due;           /* keys were changed under some prefix in this turn */
+    bool has_script_keys; /* keys has those that the running script declares */
 };
 
 /* Of a connection, embedded in it. */
@@ -50,11 +52,9 @@ void tracking_init(struct tracking *t);
 void tracking_clear(struct tracking *t); /* no client tracks any more */
 void tracker_init(struct tracker *t);
 
-/* false: there are too many prefixes. */
+/* The prefixes overlap neither each other nor those of c. false: there are too many. */
 bool tracking_on(struct conn *c, const struct tracking_options *options);
 void tracking_off(struct conn *c);
-/* The prefix of c that overlaps with prefix; BYTES_NONE with *found false: none. */
-struct bytes tracking_overlap(const struct conn *c, struct bytes prefix, bool *found);
 
 /* A request of c was taken: CLIENT CACHING was for it, unless it is queued or of CLIENT itself. */
 void tracking_dispatched(struct conn *c, const char *name);
@@ -65,7 +65,7 @@ void tracking_flushed(struct server *s);
 /* The end of a turn: what BCAST clients are told; keys beyond the limit are forgotten. */
 void tracking_turn(struct server *s);
 
-/* The n-th prefix of c; false: it has no more. */
-bool tracking_prefix(const struct conn *c, size_t n, struct bytes *prefix);
+/* The prefixes of c, borrowed, as an array that the caller frees. */
+struct bytes *tracking_prefixes(const struct conn *c, size_t *count);
 
 #endif

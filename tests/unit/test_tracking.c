@@ -295,6 +295,48 @@ static void a_miss_is_told_by_reads_and_by_writes_that_look(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void the_first_overlap_in_the_order_given_is_named(void **state)
+{
+    struct world *w = *state;
+    static const char *const cases[][2] = {
+        {"z PREFIX ac PREFIX ab PREFIX a", "'ac' overlaps with another provided prefix 'a'"},
+        {"z PREFIX a PREFIX ac PREFIX ab", "'a' overlaps with another provided prefix 'ac'"},
+        {"z PREFIX a PREFIX a PREFIX zz", "'z' overlaps with another provided prefix 'zz'"},
+        {"a PREFIX b PREFIX b", "'b' overlaps with another provided prefix 'b'"},
+        {"a PREFIX m PREFIX m0", "'m' overlaps with an existing prefix 'm2'"},
+        {"a PREFIX b PREFIX m1x", "'m1x' overlaps with an existing prefix 'm1'"},
+    };
+    start(w, "BCAST PREFIX m2 PREFIX m1");
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        char text[128];
+        snprintf(text, sizeof(text), "CLIENT TRACKING ON BCAST PREFIX %s\r\n", cases[i][0]);
+        send_text(w, text);
+        assert_non_null(strstr(received(w), cases[i][1]));
+    }
+    start(w, "BCAST");
+    start(w, "BCAST");
+    send_text(w, "CLIENT TRACKINGINFO\r\n");
+    assert_non_null(strstr(received(w), "*3\r\n$2\r\nm2\r\n$2\r\nm1\r\n$0\r\n\r\n"));
+}
+
+static void each_prefix_of_a_key_is_told_unless_it_went_meanwhile(void **state)
+{
+    struct world *w = *state;
+    start(w, "BCAST");
+    struct other all = take_second(w);
+    start(w, "BCAST PREFIX k");
+    change(w, NULL, "k");
+    tracking_turn(w->server);
+    assert_string_equal(received(w), INVALIDATE_K);
+    change(w, NULL, "k");
+    tracking_off(w->conn);
+    tracking_turn(w->server);
+    assert_string_equal(received(w), "");
+    swap(w, &all);
+    assert_string_equal(received(w), INVALIDATE_K INVALIDATE_K);
+    close(all.client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -310,6 +352,8 @@ int main(void)
         TEST(an_invalidation_comes_behind_the_reply_that_it_voids),
         TEST(events_go_to_the_channels_that_the_setting_names),
         TEST(a_miss_is_told_by_reads_and_by_writes_that_look),
+        TEST(the_first_overlap_in_the_order_given_is_named),
+        TEST(each_prefix_of_a_key_is_told_unless_it_went_meanwhile),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
