@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#include "base/crc32c.h"
 #include "base/panic.h"
 #include "resp/resp_read.h"
 
@@ -30,9 +31,17 @@ static struct bytes own(struct bytes b)
     return bytes_of(copy, b.size);
 }
 
+static void list_drop_index(struct acl_list *l)
+{
+    free(l->slots);
+    l->slots = NULL;
+    l->indexed = 0;
+}
+
 static void list_add(struct acl_list *l, struct bytes text, uint32_t mark)
 {
     if (l->count == l->capacity) {
+        list_drop_index(l);
         l->capacity = MAX(4, 2 * l->capacity);
         l->items = xrealloc(l->items, l->capacity * sizeof(*l->items));
     }
@@ -41,6 +50,7 @@ static void list_add(struct acl_list *l, struct bytes text, uint32_t mark)
 
 static void list_remove(struct acl_list *l, uint32_t n)
 {
+    list_drop_index(l);
     free((void *)l->items[n].text.data);
     memmove(&l->items[n], &l->items[n + 1], (--l->count - n) * sizeof(*l->items));
 }
@@ -50,6 +60,7 @@ static void list_empty(struct acl_list *l)
     for (uint32_t i = 0; i < l->count; i++)
         free((void *)l->items[i].text.data);
     free(l->items);
+    free(l->slots);
     *l = (struct acl_list){0};
 }
 
@@ -60,12 +71,27 @@ static void list_copy(struct acl_list *to, const struct acl_list *from)
         list_add(to, from->items[i].text, from->items[i].mark);
 }
 
-static struct acl_item *list_find(const struct acl_list *l, struct bytes text)
+/* The slot of text, or the free one for it. The hash needs no secret: rules come from admins. */
+static uint32_t *list_slot(const struct acl_list *l, struct bytes text)
 {
-    for (uint32_t i = 0; i < l->count; i++)
-        if (bytes_equal(l->items[i].text, text))
-            return &l->items[i];
-    return NULL;
+    for (uint32_t i = crc32c(0, text);; i++) {
+        uint32_t *slot = &l->slots[i % (2 * l->capacity)];
+        if (*slot == 0 || bytes_equal(l->items[*slot - 1].text, text))
+            return slot;
+    }
+}
+
+/* In a list without duplicates. */
+static struct acl_item *list_find(struct acl_list *l, struct bytes text)
+{
+    if (l->count == 0)
+        return NULL;
+    if (l->slots == NULL)
+        l->slots = xcalloc(2 * (size_t)l->capacity, sizeof(*l->slots));
+    for (; l->indexed < l->count; l->indexed++)
+        *list_slot(l, l->items[l->indexed].text) = l->indexed + 1;
+    const uint32_t found = *list_slot(l, text);
+    return found == 0 ? NULL : &l->items[found - 1];
 }
 
 /* --- selectors -------------------------------------------------------------------------------- */

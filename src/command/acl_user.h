@@ -39,6 +39,8 @@ struct acl_item {
 struct acl_list {
     struct acl_item *items;
     uint32_t count, capacity;
+    uint32_t *slots;  /* NULL, or a hash table of 2 * capacity: an item's index + 1 */
+    uint32_t indexed; /* so many of the first items are in it */
 };
 
 enum acl_permission { ACL_MAY_READ = 1, ACL_MAY_WRITE = 2, ACL_MAY_BOTH = 3 };

@@ -353,6 +353,35 @@ static void a_password_opens_and_others_do_not(void **state)
     acl_user_free(u);
 }
 
+static void each_of_many_patterns_and_passwords_is_kept_once(void **state)
+{
+    (void)state;
+    enum { NAMES = 300 };
+    struct acl_user *u = acl_user_new(BYTES("u"), false);
+    struct buf rule = {0}, error = {0};
+    bool has[3][NAMES] = {0};
+    uint32_t counts[3] = {0};
+    struct prng p;
+    prng_seed(&p, 1);
+    for (int step = 0; step < 3000; step++) {
+        const int sign = (int)prng_below(&p, 4), n = (int)prng_below(&p, NAMES);
+        const int list = MIN(sign, 2);
+        const bool adds = sign < 3;
+        buf_reset(&rule);
+        buf_printf(&rule, "%c%d", "~&><"[sign], n);
+        const struct bytes text = buf_bytes(&rule);
+        assert_int_equal(acl_user_apply(u, &text, 1, false, &error), adds || has[list][n]);
+        counts[list] = counts[list] + adds - has[list][n];
+        has[list][n] = adds;
+        assert_int_equal(u->selectors[0].keys.count, counts[0]);
+        assert_int_equal(u->selectors[0].channels.count, counts[1]);
+        assert_int_equal(u->passwords.count, counts[2]);
+    }
+    buf_clear(&rule);
+    buf_clear(&error);
+    acl_user_free(u);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -366,6 +395,7 @@ int main(void)
         cmocka_unit_test(a_rule_may_name_a_command_from_its_level_on),
         cmocka_unit_test(a_table_follows_the_rows),
         cmocka_unit_test(a_password_opens_and_others_do_not),
+        cmocka_unit_test(each_of_many_patterns_and_passwords_is_kept_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
