@@ -10,7 +10,7 @@ libcommand_a_SOURCES = \
 	%D%/raft.c %D%/sentinel.c %D%/geo.c %D%/hash.c %D%/hll.c %D%/list.h %D%/list.c \
 	%D%/list_positions.c %D%/list_fences.c %D%/list_range.c %D%/list_move.c \
 	%D%/pubsub.c %D%/scripting.c %D%/set.c %D%/sort.c %D%/stream.c %D%/zset.h %D%/zset.c \
-	%D%/zset_range.c %D%/zset_combine.c %D%/sources.h %D%/sources.c %D%/pop.h %D%/pop.c %D%/block.h %D%/block.c
+	%D%/zset_range.c %D%/zset_combine.c %D%/sources.h %D%/sources.c %D%/member_pool.h %D%/member_pool.c %D%/pop.h %D%/pop.c %D%/block.h %D%/block.c
 libcommand_a_SOURCES += %D%/docs.h %D%/docs.c %D%/docs_table.c %D%/grammar.h %D%/grammar.c
 libcommand_a_SOURCES += %D%/forms.h %D%/forms.c %D%/secrets.h %D%/secrets.c
 libcommand_a_SOURCES += %D%/hll_image.h %D%/hll_image.c

@@ -338,8 +338,8 @@ static void unite(struct exec *x, struct sources *s, struct result *r)
     }
 }
 
-/* Only counts: the largest set, then what each smaller one has beside the larger ones. Nothing is
- * kept in memory, however large they are. */
+/* Only counts: the largest set, then what each smaller one has beside the larger ones. Its memory
+ * is bounded, however large they are. */
 static void count_union(struct exec *x, struct sources *s, struct result *r)
 {
     sources_sort(s, 0);

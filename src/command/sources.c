@@ -5,6 +5,11 @@
 #include <stdlib.h>
 
 #include "command/long_read.h"
+#include "command/member_pool.h"
+
+#define POOL_SOURCES_MIN 8
+/* Look-ups for each of its members after which a source is pooled: copying then adds little. */
+#define POOL_LOOKUPS 4
 
 static bool open_source(struct exec *x, uint32_t n, enum type type, struct object *o)
 {
@@ -21,7 +26,7 @@ static bool open_source(struct exec *x, uint32_t n, enum type type, struct objec
 bool sources_open(struct exec *x, uint32_t first, uint32_t count, enum type type,
                   struct sources *s)
 {
-    s->at = arena_alloc(x->arena, count * sizeof(*s->at));
+    *s = (struct sources){.at = arena_alloc(x->arena, count * sizeof(*s->at))};
     for (s->count = 0; s->count < count; s->count++) {
         struct source *source = &s->at[s->count];
         source->position = s->count;
@@ -41,6 +46,7 @@ void sources_close(struct sources *s)
         object_join_end(&s->at[i].object, &s->at[i].join);
         object_close(&s->at[i].object);
     }
+    member_pool_free(s->pool);
 }
 
 static int compare_sources(const void *a, const void *b)
@@ -87,8 +93,51 @@ bool source_has(struct source *s, struct bytes member)
     return object_join_get(&s->object, &s->join, member, &value);
 }
 
+static void begin_pool(struct sources *s)
+{
+    s->pool = member_pool_new();
+    s->top = s->count;
+    for (uint32_t i = 0; i < s->count; i++) {
+        s->at[i].lookups = 0;
+        s->at[i].below = i;
+    }
+}
+
+/* The number of the last source from position from on that has member; 0: none has. */
+static uint32_t last_with(struct sources *s, uint32_t from, struct bytes member)
+{
+    const uint32_t pooled = member_pool_find(s->pool, member);
+    for (uint32_t *link = &s->top; *link > MAX(from, pooled);) {
+        struct source *source = &s->at[*link - 1];
+        if (source_has(source, member))
+            return *link;
+        if (source->lookups++ == POOL_LOOKUPS * source->object.count &&
+            member_pool_add(s->pool, &source->object, *link)) {
+            object_join_end(&source->object, &source->join);
+            *link = source->below;
+        } else {
+            link = &source->below;
+        }
+    }
+    return pooled;
+}
+
+/* Asking each would take members times sources steps. It is charged as that. */
+static bool any_of_many_has(struct sources *s, uint32_t from, struct bytes member)
+{
+    struct keyspace *k = s->at[0].object.keyspace;
+    const uint64_t touched = keyspace_touched(k);
+    if (s->pool == NULL)
+        begin_pool(s);
+    const uint32_t number = last_with(s, from, member);
+    keyspace_set_touched(k, touched + s->count - (number > 0 ? number - 1 : from));
+    return number > 0;
+}
+
 bool sources_any_has(struct sources *s, uint32_t from, struct bytes member)
 {
+    if (s->count >= POOL_SOURCES_MIN)
+        return any_of_many_has(s, from, member);
     for (uint32_t i = s->count; i > from; i--)
         if (source_has(&s->at[i - 1], member))
             return true;

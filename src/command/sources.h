@@ -10,11 +10,15 @@ struct source {
     uint32_t position;    /* among the sources, as they were given */
     double weight;        /* of scores; 1 at first */
     struct object_join join;
+    uint64_t lookups;
+    uint32_t below; /* see sources.top */
 };
 
 struct sources {
     struct source *at; /* memory of the request */
     uint32_t count;
+    struct member_pool *pool; /* or NULL; at[i] has the number i + 1 there */
+    uint32_t top;             /* with a pool: a falling list of the numbers that are not in it */
 };
 
 /* Opens count objects from args[first] on: of type, or, for TYPE_ZSET, sets too. False: one is of
@@ -36,7 +40,8 @@ bool sources_are_long(struct exec *x, const struct sources *s, enum combination 
                       uint64_t limit);
 
 bool source_has(struct source *s, struct bytes member);
-/* Whether one from position from on has member, the last one asked first. */
+/* Whether one from position from on has member, the last one asked first. from never rises between
+ * calls, and the sources stay in their order. */
 bool sources_any_has(struct sources *s, uint32_t from, struct bytes member);
 
 #endif

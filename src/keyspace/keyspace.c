@@ -344,6 +344,11 @@ struct key_lookups keyspace_lookups(const struct keyspace *k)
     return k->lookups;
 }
 
+void keyspace_set_touched(struct keyspace *k, uint64_t touched)
+{
+    k->touched = touched;
+}
+
 uint64_t keyspace_touched(const struct keyspace *k)
 {
     return k->touched;

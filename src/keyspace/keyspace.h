@@ -93,6 +93,8 @@ bool keyspace_is_past(const struct keyspace *k, int64_t deadline_ms);
 #define TOUCHED_BYTES 4096
 void keyspace_touch(struct keyspace *k, uint64_t count);
 uint64_t keyspace_touched(const struct keyspace *k);
+/* For a shortcut, which must be charged as the way that older versions take. */
+void keyspace_set_touched(struct keyspace *k, uint64_t touched);
 
 /* Whether what is opened from now on counts as used, and what is kept of that on this node alone:
  * for OBJECT IDLETIME and FREQ (access.h). */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/crc32c.h"
 #include "command_world.h"
 #include "keyspace/cache.h"
 #include "keyspace/keyspace.h"
@@ -373,6 +374,100 @@ static void commands_on_large_objects_touch_what_they_must(void **state)
     world_close(&w);
 }
 
+/* The sets a to l by rising size, as ranges of numbers; those from i on are in rows. */
+#define MANY "l k j i a b c d e f g h"
+static const struct {
+    int first, end;
+} many[] = {{0, 0},    {7, 8},     {5000, 5002}, {5, 10},    {0, 20},    {90, 120},
+            {10, 100}, {300, 400}, {50, 250},    {380, 680}, {600, 999}, {900, 2000}};
+
+/* How many of the numbers no set from many[from] on has. *touched: a step for each number, and a
+ * look-up in each set from the largest down to the first that has it. */
+static int count_lacking(int first, int end, size_t from, uint64_t *touched)
+{
+    int lacking = 0;
+    for (int n = first; n < end; n++, (*touched)++) {
+        bool has = false;
+        for (size_t i = ARRAY_COUNT(many); !has && i-- > from; (*touched)++)
+            has = n >= many[i].first && n < many[i].end;
+        lacking += !has;
+    }
+    return lacking;
+}
+
+static uint64_t touched_by(struct world *w, const char *line, int count)
+{
+    const uint64_t before = keyspace_touched(w->keyspace);
+    assert_int_equal(atoi((const char *)world_run_line(w, line).data + 1), count);
+    return keyspace_touched(w->keyspace) - before;
+}
+
+/* Scripts pay for what is touched: all versions in a cluster must count alike. */
+static void many_sets_are_charged_as_if_each_was_asked(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, CACHE_BYTES);
+    add_numbers(&w, "sadd", "all", 0, 4000);
+    for (size_t i = 0; i < ARRAY_COUNT(many); i++)
+        add_numbers(&w, "sadd", (char[]){(char)('a' + i), 0}, many[i].first, many[i].end);
+    uint64_t touched = 0;
+    const int left = count_lacking(0, 4000, 0, &touched);
+    assert_int_equal(touched_by(&w, "sdiff all " MANY, left), touched);
+    assert_int_equal(touched_by(&w, "zdiff 13 all " MANY, left), touched);
+    touched_by(&w, "sdiffstore i all " MANY, left);
+    check(&w, "smismember i m249 m250", "*2\r\n:0\r\n:1\r\n");
+    world_close(&w);
+}
+
+static void the_union_of_many_sets_is_charged_alike(void **state)
+{
+    (void)state;
+    enum { SETS = 50, SIZE = 30, APART = 20 };
+    struct world w;
+    struct buf line = {0};
+    uint64_t touched = 0;
+    world_open(&w, CACHE_BYTES);
+    buf_printf(&line, "sunioncard %d", SETS);
+    for (int i = 0; i < SETS; i++) {
+        char key[16];
+        snprintf(key, sizeof(key), "k%d", i);
+        add_numbers(&w, "sadd", key, i * APART, i * APART + SIZE);
+        run(&w, "sadd %s common", key);
+        buf_printf(&line, " %s", key);
+        touched += i < SETS - 1 ? (uint64_t)(SIZE * (SETS - i) + 2) : 0;
+    }
+    buf_append_u8(&line, 0);
+    const int count = (SETS - 1) * APART + SIZE + 1;
+    assert_int_equal(touched_by(&w, (const char *)buf_data(&line), count), touched);
+    buf_clear(&line);
+    world_close(&w);
+}
+
+/* A script may write what it draws, so all versions must draw alike. The sums are of ecc2015a. */
+static void draws_are_those_of_earlier_versions(void **state)
+{
+    (void)state;
+    static const int sizes[] = {100, 1000, 5000}, counts[] = {1, 3, 40, 90, 900, -3, -200};
+    struct world w;
+    uint32_t sum = 0;
+    world_open(&w, CACHE_BYTES);
+    for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
+        add_numbers(&w, "sadd", "s", 0, sizes[i]);
+        add_numbers(&w, "hset", "h", 0, sizes[i]);
+        run(&w, "zunionstore z 1 s");
+        for (size_t j = 0; j < ARRAY_COUNT(counts); j++) {
+            sum = crc32c(sum, run(&w, "srandmember s %d", counts[j]));
+            sum = crc32c(sum, run(&w, "hrandfield h %d", counts[j]));
+            sum = crc32c(sum, run(&w, "zrandmember z %d", counts[j]));
+        }
+        sum = crc32c(sum, run(&w, "spop s 7"));
+    }
+    assert_int_equal(sum, 2111476799);
+    assert_int_equal(keyspace_touched(w.keyspace), 99945);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -387,6 +482,9 @@ int main(void)
         cmocka_unit_test(intsets_in_rows_come_by_number),
         cmocka_unit_test(results_over_apply_rows_max_are_refused),
         cmocka_unit_test(commands_on_large_objects_touch_what_they_must),
+        cmocka_unit_test(many_sets_are_charged_as_if_each_was_asked),
+        cmocka_unit_test(the_union_of_many_sets_is_charged_alike),
+        cmocka_unit_test(draws_are_those_of_earlier_versions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
