@@ -105,6 +105,7 @@ struct exec {
     bool leaves_unused;              /* CLIENT NO-TOUCH: keys that it looks at */
     bool is_replayed;                /* as another server passed it on: REPLICAOF, an import */
     bool makes_patches;              /* patch.h */
+    bool script_has_read;            /* host->begins() has seen a CMD_READ of this script */
     const struct exec *script;       /* the one that runs, or rehearses, the script; or NULL */
     uint32_t user;                   /* whose request it is */
     uint32_t level;                  /* feature level at this place of the log (machine/entry.h) */

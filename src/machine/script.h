@@ -49,6 +49,7 @@ struct script_run {
     /* while it runs: script_call.c */
     uint32_t db;
     int protocol;         /* redis.setresp */
+    bool has_read;        /* see exec.script_has_read */
     bool has_written;     /* a savepoint stands */
     bool was_full;        /* over maxmemory when it began */
     struct script_effects *effects;

@@ -66,7 +66,10 @@ static void refuse_local(void *context, struct exec *x)
 
 static void note_begins(void *context, const struct exec *x)
 {
-    const struct exec *outer = ((const struct script_run *)context)->outer;
+    struct script_run *run = context;
+    const struct exec *outer = run->outer;
+    if (x->command->flags & CMD_READ)
+        run->has_read = true;
     if (outer->host->begins != NULL)
         outer->host->begins(outer->host_context, x);
 }
@@ -272,6 +275,7 @@ static void fill(struct script_run *run, struct exec *x, struct buf *reply)
         .in_exec = outer->in_exec,
         .in_script = true,
         .script = run->outer,
+        .script_has_read = run->has_read,
         .user = outer->user,
         .acl = outer->acl,
         .level = outer->level,

@@ -262,8 +262,6 @@ void tracking_begins(struct server *s, const struct exec *x)
 {
     const struct conn *c = x->client;
     const struct tracker *t = &c->tracker;
-    if (!x->in_script)
-        s->tracking.has_script_keys = false;
     if (!t->is_on || t->is_bcast || !(x->command->flags & CMD_READ) ||
         strcmp(x->command->group, "scripting") == 0)
         return;
@@ -271,11 +269,10 @@ void tracking_begins(struct server *s, const struct exec *x)
     if ((t->is_optin && !given) || (t->is_optout && given))
         return;
     /* A script that reads is taken to have read all keys it declares, as in Redis 7.0, and those
-     * that it did read, declared or not, as since 7.2. Its changes are told when it has ended. */
-    if (x->in_script && !s->tracking.has_script_keys) {
+     * that it did read, declared or not, as since 7.2. Once is enough: its changes are told at
+     * its end. */
+    if (x->in_script && !x->script_has_read)
         remember_all(&s->tracking, x->script, c->id);
-        s->tracking.has_script_keys = true;
-    }
     remember_all(&s->tracking, x, c->id);
 }
 

@@ -29,7 +29,6 @@ struct tracking {
     struct prefix_index prefixes; /* struct prefix */
     struct queue due;             /* those under which keys were changed in this turn */
     uint64_t prefix_count, clients;
-    bool has_script_keys; /* keys has those that the running script declares */
 };
 
 /* Of a connection, embedded in it. */

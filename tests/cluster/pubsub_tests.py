@@ -138,5 +138,28 @@ def publish_in_a_script_counts_the_subscribers_of_all_nodes(cluster):
     cluster.check_equal()
 
 
+@with_cluster
+def the_keys_that_each_script_declares_are_tracked(cluster):
+    node = cluster.followers()[0]
+    client, listener = Client(node.address), Client(node.address)
+    client.call("CLIENT", "TRACKING", "ON", "REDIRECT", listener.call("CLIENT", "ID"))
+    listener.call("SUBSCRIBE", "__redis__:invalidate")
+    reads = "redis.call('GET', 'a') redis.call('GET', 'b')"
+    client.call("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() %s end)" % reads)
+    scripts = [("EVAL", reads), ("EVAL_RO", reads), ("EVALSHA", client.call("SCRIPT", "LOAD", reads)), ("FCALL", "f"),
+               ("EVAL", reads + " redis.call('INCR', 'n')"), ("EVAL", "redis.call('INCR', 'n') " + reads)]
+    for begin, end in (("PING", "PING"), ("MULTI", "EXEC")):
+        client.call(begin)
+        for key, script in enumerate(scripts):
+            client.call(*script, 1, key)
+        client.call(end)
+        for key in range(len(scripts)):
+            node.call("SET", key, "v")
+            assert listener.receive()[2] == [b"%d" % key]
+    client.close()
+    listener.close()
+
+
 TESTS = [a_message_comes_behind_what_it_speaks_of, messages_of_one_publisher_keep_their_order,
-         counts_follow_subscribers_and_nodes, publish_in_a_script_counts_the_subscribers_of_all_nodes]
+         counts_follow_subscribers_and_nodes, publish_in_a_script_counts_the_subscribers_of_all_nodes,
+         the_keys_that_each_script_declares_are_tracked]
