@@ -221,6 +221,27 @@ static void copy(struct exec *x)
 
 /* --- KEYS, SCAN, RANDOMKEY -------------------------------------------------------------------- */
 
+/* The slot of all keys that match, if the pattern is a name or has a {tag} before any special
+ * byte; else -1. Always -1 in an entry, where all versions must walk alike. */
+static int64_t slot_of_matches(const struct exec *x, struct bytes pattern)
+{
+    const struct bytes prefix = glob_prefix(pattern);
+    const bool is_known = prefix.size == pattern.size || keyspace_tag(prefix).size > 0;
+    return is_known && keyspace_is_read_only(x->keyspace) ? (int64_t)keyspace_slot(prefix) : -1;
+}
+
+struct positions {
+    uint64_t first, end;
+};
+
+static struct positions positions_of(int64_t slot) /* -1: all */
+{
+    if (slot < 0)
+        return (struct positions){0, UINT64_MAX};
+    const uint64_t first = (uint64_t)slot << KEYSPACE_SLOT_SHIFT;
+    return (struct positions){first, first + ((uint64_t)1 << KEYSPACE_SLOT_SHIFT)};
+}
+
 /* KEYS pattern */
 static void keys(struct exec *x)
 {
@@ -232,8 +253,10 @@ static void keys(struct exec *x)
         return;
     const size_t begun = reply_array_begin(x);
     size_t count = 0;
-    keyspace_walk(x->keyspace, &cursor, x->db, 0);
-    while (long_read_goes_on(x) && key_cursor_next(&cursor, &name, &position, &key_type))
+    const struct positions range = positions_of(slot_of_matches(x, x->args[1]));
+    keyspace_walk(x->keyspace, &cursor, x->db, range.first);
+    while (long_read_goes_on(x) && key_cursor_next(&cursor, &name, &position, &key_type) &&
+           position < range.end)
         if (glob_match(x->args[1], name, false)) {
             reply_bulk(x, name);
             count++;
@@ -248,16 +271,16 @@ static void scan_keys(struct exec *x, struct scan *s)
     struct bytes name;
     uint64_t position;
     enum type key_type;
-    const uint64_t first = s->slot < 0 ? 0 : (uint64_t)s->slot << KEYSPACE_SLOT_SHIFT;
-    const uint64_t end = s->slot < 0 ? UINT64_MAX : first + ((uint64_t)1 << KEYSPACE_SLOT_SHIFT);
-    keyspace_walk(x->keyspace, &cursor, x->db, MAX(s->cursor, first));
+    const struct positions range =
+        positions_of(s->slot < 0 && s->has_pattern ? slot_of_matches(x, s->pattern) : s->slot);
+    keyspace_walk(x->keyspace, &cursor, x->db, MAX(s->cursor, range.first));
     key_cursor_set_steps(&cursor, scan_steps_max(s));
     while (long_read_goes_on(x) && key_cursor_next(&cursor, &name, &position, &key_type) &&
-           position < end && scan_step(s, position))
+           position < range.end && scan_step(s, position))
         if ((s->type.data == NULL || bytes_equal_nocase_string(s->type, type_name(key_type))) &&
             scan_matches(s, name))
             scan_found(s, name);
-    if (key_cursor_is_paused(&cursor, &position) && position < end)
+    if (key_cursor_is_paused(&cursor, &position) && position < range.end)
         scan_pause(s, position);
     key_cursor_close(&cursor);
 }

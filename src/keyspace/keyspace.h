@@ -215,6 +215,7 @@ void keyspace_watch_queues(struct keyspace *k, struct queue_watch watch);
 uint64_t keyspace_position(const struct keyspace *k, struct bytes name);
 #define KEYSPACE_SLOTS 16384
 #define KEYSPACE_SLOT_SHIFT 38 /* of a position: its slot */
+struct bytes keyspace_tag(struct bytes name); /* within its first braces; empty: it has none */
 uint32_t keyspace_slot(struct bytes name); /* CRC16 of the name or its {tag}, as Redis Cluster */
 
 struct key_cursor {

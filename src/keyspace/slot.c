@@ -33,16 +33,20 @@ static uint32_t crc16(struct bytes b)
 
 /* Redis Cluster: what stands between the first '{' and the first '}' behind it, if anything does,
  * is hashed alone. */
-uint32_t keyspace_slot(struct bytes name)
+struct bytes keyspace_tag(struct bytes name)
 {
     const uint8_t *open = name.size == 0 ? NULL : memchr(name.data, '{', name.size);
-    if (open != NULL) {
-        const struct bytes behind = bytes_from(name, (size_t)(open + 1 - bytes_data(name)));
-        const uint8_t *close = behind.size == 0 ? NULL : memchr(behind.data, '}', behind.size);
-        if (close != NULL && close > bytes_data(behind))
-            name = bytes_of(behind.data, (size_t)(close - bytes_data(behind)));
-    }
-    return crc16(name) & 0x3fff;
+    if (open == NULL)
+        return BYTES_NONE;
+    const struct bytes behind = bytes_from(name, (size_t)(open + 1 - bytes_data(name)));
+    const uint8_t *close = behind.size == 0 ? NULL : memchr(behind.data, '}', behind.size);
+    return close == NULL ? BYTES_NONE : bytes_of(behind.data, (size_t)(close - bytes_data(behind)));
+}
+
+uint32_t keyspace_slot(struct bytes name)
+{
+    const struct bytes tag = keyspace_tag(name);
+    return crc16(tag.size > 0 ? tag : name) & 0x3fff;
 }
 
 uint64_t meta_position(const uint8_t *hash_key, struct bytes name)

@@ -468,6 +468,41 @@ static void draws_are_those_of_earlier_versions(void **state)
     world_close(&w);
 }
 
+static void a_pattern_with_a_tag_reads_its_slot_alone(void **state)
+{
+    (void)state;
+    enum { OTHERS = 2000 };
+    static const struct {
+        const char *pattern;
+        int count;
+        bool has_slot;
+    } cases[] = {
+        {"m{a}*", 30, true},  {"m{a}1?", 10, true},   {"m{a}7", 1, true},   {"m7", 1, true},
+        {"m{c}*", 0, true},   {"*{a}*", 90, false},   {"m{?}*", 60, false}, {"m{a*", 30, false},
+        {"m{}*", 30, false},  {"m{}{a}*", 30, false}, {"m{b}{a}*", 30, true},
+    };
+    struct world w;
+    world_open(&w, CACHE_BYTES);
+    for (int i = 0; i < OTHERS; i++)
+        run(&w, "set m%d v", i);
+    for (int i = 0; i < 30; i++)
+        run(&w, "mset m{a}%d v m{}{a}%d v m{b}{a}%d v", i, i, i);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        int seen[NUMBERS_MAX] = {0}, count = 0;
+        const uint64_t before = keyspace_touched(w.keyspace);
+        assert_int_equal(count_numbers(run(&w, "keys %s", cases[i].pattern), seen), cases[i].count);
+        unsigned long long cursor = 0;
+        do {
+            const struct bytes reply = run(&w, "scan %llu match %s", cursor, cases[i].pattern);
+            count += count_numbers(reply, seen);
+            cursor = strtoull(memchr(bytes_data(reply) + 4, '\n', reply.size - 4), NULL, 10);
+        } while (cursor != 0);
+        assert_int_equal(count, cases[i].count);
+        assert_int_equal(keyspace_touched(w.keyspace) - before < 100, cases[i].has_slot);
+    }
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -485,6 +520,7 @@ int main(void)
         cmocka_unit_test(many_sets_are_charged_as_if_each_was_asked),
         cmocka_unit_test(the_union_of_many_sets_is_charged_alike),
         cmocka_unit_test(draws_are_those_of_earlier_versions),
+        cmocka_unit_test(a_pattern_with_a_tag_reads_its_slot_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
