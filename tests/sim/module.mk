@@ -49,4 +49,5 @@ check-mutants:
 	$(srcdir)/tests/mutants/run
 .PHONY: check-mutants
 EXTRA_DIST += tests/mutants/run tests/mutants/mutants.txt tests/mutants/README.md tests/fuzz/README.md \
+	utils/bench/many \
 	utils/bench/README.md utils/bench/listeners utils/bench/handshakes utils/bench/compare utils/bench/evict utils/bench/bulk utils/bench/flushed utils/bench/steady utils/bench/behind utils/bench/tls utils/bench/cold %D%/README.md
