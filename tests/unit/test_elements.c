@@ -381,14 +381,14 @@ static const struct {
 } many[] = {{0, 0},    {7, 8},     {5000, 5002}, {5, 10},    {0, 20},    {90, 120},
             {10, 100}, {300, 400}, {50, 250},    {380, 680}, {600, 999}, {900, 2000}};
 
-/* How many of the numbers no set from many[from] on has. *touched: a step for each number, and a
+/* How many of the numbers below end no set has. *touched: a step for each number, and a
  * look-up in each set from the largest down to the first that has it. */
-static int count_lacking(int first, int end, size_t from, uint64_t *touched)
+static int count_lacking(int end, uint64_t *touched)
 {
     int lacking = 0;
-    for (int n = first; n < end; n++, (*touched)++) {
+    for (int n = 0; n < end; n++, (*touched)++) {
         bool has = false;
-        for (size_t i = ARRAY_COUNT(many); !has && i-- > from; (*touched)++)
+        for (size_t i = ARRAY_COUNT(many); !has && i-- > 0; (*touched)++)
             has = n >= many[i].first && n < many[i].end;
         lacking += !has;
     }
@@ -412,7 +412,7 @@ static void many_sets_are_charged_as_if_each_was_asked(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(many); i++)
         add_numbers(&w, "sadd", (char[]){(char)('a' + i), 0}, many[i].first, many[i].end);
     uint64_t touched = 0;
-    const int left = count_lacking(0, 4000, 0, &touched);
+    const int left = count_lacking(4000, &touched);
     assert_int_equal(touched_by(&w, "sdiff all " MANY, left), touched);
     assert_int_equal(touched_by(&w, "zdiff 13 all " MANY, left), touched);
     touched_by(&w, "sdiffstore i all " MANY, left);

@@ -820,6 +820,20 @@ static void requirepass_is_kept_as_its_hash_from_its_feature_level_on(void **sta
     world_clear(&w);
 }
 
+/* A script may store the cursor, and older versions know no shortcut to a tag's slot. */
+static void a_scan_in_an_entry_walks_all_slots(void **state)
+{
+    (void)state;
+    struct world w;
+    const char *scan = "SCAN 0 COUNT 1 MATCH {tag}*", *ended = "*2\r\n$1\r\n0\r\n*0\r\n";
+    world_init(&w, 1 << 20);
+    run(&w, "MSET a 1 b 1 c 1");
+    assert_string_equal(read_now(&w, scan), ended);
+    assert_string_not_equal(run(&w, scan), ended);
+    assert_string_equal(run(&w, scan), run(&w, "SCAN 0 COUNT 1 MATCH *{tag}*"));
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -856,6 +870,7 @@ int main(void)
         cmocka_unit_test(what_is_unknown_or_malformed_stops_the_node),
         cmocka_unit_test(a_skipped_entry_is_refused_to_its_clients_and_passed),
         cmocka_unit_test(the_newest_configuration_is_kept),
+        cmocka_unit_test(a_scan_in_an_entry_walks_all_slots),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
