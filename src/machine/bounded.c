@@ -15,6 +15,8 @@
 
 #include "command/room.h"
 #include "machine/effects.h"
+#include "machine/function_index.h"
+#include "machine/script.h"
 
 #define ROOM_MIN ((uint64_t)64 << 10) /* for who comes last in an entry: 4095 take as much again */
 #define BROUGHT_TIMES 2                /* a value that replaces another counts with it */
@@ -85,6 +87,7 @@ bool bounded_begin(struct machine *m, struct exec *x, const struct request *r,
     *begun = (struct bounded){
         .reply = x->reply,
         .reply_size = x->reply.out == NULL ? 0 : x->reply.out->size,
+        .function_changes = function_index_changes(m->functions),
     };
     x->made = 0;
     x->made_max = room_of(m, r);
@@ -110,6 +113,7 @@ void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun)
     }
     m->entry_made += FULL_BYTES_MAX; /* it has taken its time */
     keyspace_savepoint_roll_back(m->keyspace);
+    functions_rolled_back(m, begun->function_changes);
     effects_clear(&m->effects);
     x->reply = begun->reply;
     if (x->reply.out != NULL)

@@ -119,6 +119,7 @@ void exec_command(struct machine *m, struct exec *x, const struct request *r);
 struct bounded { /* as it was before */
     struct reply reply;
     size_t reply_size;
+    uint64_t function_changes;
 };
 
 void bounded_init(struct machine *m);

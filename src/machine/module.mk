@@ -12,7 +12,7 @@ libmachine_a_SOURCES += %D%/script_hints.h %D%/script_hints.c %D%/function_index
 libmachine_a_CFLAGS = $(AM_CFLAGS) $(LUA_CFLAGS)
 
 MACHINE_TESTS = tests/unit/test_entry tests/unit/test_machine tests/unit/test_machine_same tests/unit/test_bounded \
-	tests/unit/test_waiters tests/unit/test_follow tests/unit/test_script tests/unit/test_verify \
+	tests/unit/test_waiters tests/unit/test_follow tests/unit/test_script tests/unit/test_script_state tests/unit/test_verify \
 	tests/unit/test_effects tests/unit/test_rdb_export tests/unit/test_import_source tests/unit/test_replay tests/fuzz/fuzz_entry tests/fuzz/fuzz_script
 check_PROGRAMS += $(MACHINE_TESTS)
 
@@ -85,6 +85,11 @@ tests_unit_test_script_SOURCES = tests/unit/test_script.c tests/unit/machine_wor
 tests_unit_test_script_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_script_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 EXTRA_DIST += tests/unit/script/scripts.txt
+
+tests_unit_test_script_state_SOURCES = tests/unit/test_script_state.c tests/unit/machine_world.h \
+	tests/unit/machine_world.c
+tests_unit_test_script_state_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_script_state_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_work
 tests_unit_test_work_SOURCES = tests/unit/test_work.c tests/unit/machine_world.h \

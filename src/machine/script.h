@@ -111,6 +111,8 @@ void script_rehearse_call(struct script_run *run, const struct bytes *args, uint
 /* --- script_function.c ------------------------------------------------------------------------ */
 
 void function_command(struct machine *m, struct exec *x);
+/* After the rollback of a savepoint; changes: function_index_changes() at its begin. */
+void functions_rolled_back(struct machine *m, uint64_t changes);
 /* Under which name it is kept whether this function writes; empty: there is none such. */
 struct bytes function_hint_of(struct machine *m, struct bytes name);
 bool function_only_reads(struct machine *m, struct bytes name); /* there, and declared to */
@@ -137,6 +139,7 @@ void script_effects_drop(struct script_run *run);
 struct script_engine *script_engine_new(void);
 void script_engine_free(struct script_engine *e);
 size_t script_engine_bytes(const struct script_engine *e); /* that Lua holds; NULL: 0 */
+void script_engine_forget(struct script_engine *e);        /* all that it has compiled */
 
 /* Whether it can be read as Lua; false: *error has the parser's words. */
 bool script_engine_check(struct script_engine *e, struct bytes source, struct buf *error);

@@ -372,12 +372,19 @@ static bool load_library(struct machine *m, struct exec *x, struct bytes source,
     return true;
 }
 
+void functions_rolled_back(struct machine *m, uint64_t changes)
+{
+    if (function_index_changes(m->functions) == changes)
+        return;
+    function_index_forget(m->functions);
+    script_engine_forget(script_engine_of(m)); /* the numbers of libraries will be given again */
+}
+
 /* Takes back what load_library() has changed since changes were counted. */
 static void roll_back(struct machine *m, struct exec *x, uint64_t changes)
 {
     keyspace_savepoint_roll_back(x->keyspace);
-    if (function_index_changes(m->functions) != changes)
-        function_index_forget(m->functions);
+    functions_rolled_back(m, changes);
 }
 
 static void function_load(struct machine *m, struct exec *x)

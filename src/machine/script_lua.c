@@ -132,6 +132,11 @@ static void forget_compiled(struct script_engine *e, lua_State *L)
     e->cached = 0;
 }
 
+void script_engine_forget(struct script_engine *e)
+{
+    forget_compiled(e, e->lua);
+}
+
 /* Until nothing is left to free, so that what is left does not depend on how often it was done. */
 static void collect(struct script_engine *e, lua_State *L)
 {
