@@ -79,8 +79,9 @@ PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5], [], [AC_MSG_ERROR([cmocka $missin
 # Lua is linked statically: its own file of the distribution's, so that all nodes run the same.
 PKG_CHECK_MODULES([LUA], [lua5.1 >= 5.1.5 lua5.1 < 5.2], [], [AC_MSG_ERROR([Lua 5.1 $missing])])
 # pow, sprintf (of a distribution that fortifies it, or not): script_lua_table.c; luaS_newlstr:
-# script_lua.c
-LUA_LIBS="-Wl,--wrap=pow -Wl,--wrap=__sprintf_chk -Wl,--wrap=sprintf -Wl,--wrap=luaS_newlstr -l:liblua5.1.a -ldl"
+# script_lua.c; luaH_*: script_lua_keys.c
+LUA_LIBS="-Wl,--wrap=pow -Wl,--wrap=__sprintf_chk -Wl,--wrap=sprintf -Wl,--wrap=luaS_newlstr"
+LUA_LIBS="$LUA_LIBS -Wl,--wrap=luaH_get,--wrap=luaH_set,--wrap=luaH_setnum,--wrap=luaH_next -l:liblua5.1.a -ldl"
 AS_IF([test "x$with_jemalloc" != xno],
   [PKG_CHECK_MODULES([JEMALLOC], [jemalloc],
     [AC_DEFINE([HAVE_JEMALLOC], [1], [Define when linked with jemalloc.])],

@@ -39,7 +39,7 @@ struct script_run {
     struct machine *machine; /* NULL in a rehearsal */
     struct exec *outer;   /* of the EVAL or FCALL: replies, database, chance */
     const char *name;     /* sha or function, as errors call it */
-    struct bytes source;  /* Lua, with its "#!" line; of the library for a function */
+    struct bytes source;  /* Lua, with its "#!" line; a function's library, until it is compiled */
     struct bytes library; /* name of the library; empty: a script, named by its sha */
     const struct bytes *keys, *args;
     uint32_t key_count, arg_count;

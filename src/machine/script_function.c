@@ -5,8 +5,8 @@
  *                                          description
  *       "S" "functions" -> number:8 libraries:8 functions:8 bytes:8
  *
- * FUNCTION LOAD runs the library once, in apply, for what it registers. FCALL runs it again before
- * it calls the function: what a library keeps in its variables lives as long as one call, since no
+ * FUNCTION LOAD runs the library once, in apply, for what it registers. Each FCALL finds it as
+ * after such a run: what a library keeps in its variables lives as long as one call, since no
  * snapshot could carry it. */
 
 #include "machine/script.h"
@@ -726,7 +726,6 @@ static void fcall(struct machine *m, struct exec *x)
     run.read_only = is_ro || (f.flags & SCRIPT_NO_WRITES) != 0;
     const bool there = library_find(x, f.library, &number, &run.source);
     CHECK(there);
-    run.source = arena_copy(x->arena, run.source);
     run.name = arena_string(x->arena, f.name);
     run.library = library_key(x->arena, f.library, number);
     const struct bytes hint = function_hint(x->arena, run.library, f.name);

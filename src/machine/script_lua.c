@@ -20,15 +20,13 @@
 #define LARGE_BLOCK ((size_t)1 << 20)
 #define CACHED_MAX 500          /* compiled scripts */
 #define GARBAGE_MAX ((size_t)8 << 20) /* of earlier runs, until it is collected */
-#define COMPILED "compiled" /* in the registry: name -> function */
-#define NAMES "names"       /* object -> what tostring called it, of this run */
-#define FUNCTIONS "functions" /* what the library registered, of this run */
+#define KEPT_MAX (GARBAGE_MAX / 4)    /* a top level that makes more would not stay for long */
 
 /* --- memory ----------------------------------------------------------------------------------- */
 
 static size_t counted_bytes(const struct script_engine *e)
 {
-    return e->bytes - e->string_table_size - e->concat_buffer_size + e->found_bytes;
+    return e->bytes - e->string_table_size - e->concat_buffer_size - e->slot_bytes + e->found_bytes;
 }
 
 static void hook(lua_State *L, lua_Debug *ar);
@@ -85,7 +83,9 @@ static void *allocate(void *context, void *block, size_t old_size, size_t size)
         free_block(e, block, old_size);
         return NULL;
     }
-    if (size > old_size && size > e->block_max)
+    /* A string's size has been checked; that of their table is by earlier runs. */
+    const bool may_be_string_table = e->string_block > 0 || e->is_collecting;
+    if (size > old_size && size > e->block_max && !may_be_string_table)
         return NULL; /* "not enough memory": by its size alone */
     const bool is_buffer = block != NULL && block == e->concat_buffer;
     void *fresh = xrealloc(block, size);
@@ -130,6 +130,7 @@ static void forget_compiled(struct script_engine *e, lua_State *L)
     lua_newtable(L);
     lua_setfield(L, LUA_REGISTRYINDEX, COMPILED);
     e->cached = 0;
+    e->kept_objects = NULL;
 }
 
 void script_engine_forget(struct script_engine *e)
@@ -300,7 +301,11 @@ static bool compile(lua_State *L, struct bytes source, const char *name)
         lua_pushliteral(L, "bytecode is not taken");
         return false;
     }
-    return luaL_loadbuffer(L, text.size == 0 ? "" : text.data, text.size, name) == 0;
+    lua_State *own = lua_newthread(L); /* the parser grows a stack, on the nodes that compile */
+    const int status = luaL_loadbuffer(own, text.size == 0 ? "" : text.data, text.size, name);
+    lua_xmove(own, L, 1);
+    lua_remove(L, -2);
+    return status == 0;
 }
 
 static const char *chunk_name(bool is_library)
@@ -431,12 +436,14 @@ static void push_strings(lua_State *L, const struct bytes *strings, uint32_t cou
     }
 }
 
-static void begin_counts(struct script_engine *e)
+static void begin_counts(struct script_engine *e, uint32_t level)
 {
+    e->prices_numbers = level >= FEATURE_LEVEL_NUMBERS_PRICED;
+    e->numbers_keys = level >= FEATURE_LEVEL_OBJECT_KEYS;
     e->block_max = e->memory_max / 4;
     e->found_bytes = e->string_block = 0;
     e->collect_at = counted_bytes(e) + e->memory_max / 2;
-    e->spent = 0;
+    e->has_collected = false;
     e->check_at = CHECK_STEP;
 }
 
@@ -447,8 +454,7 @@ static void set_limits(struct script_engine *e, const struct script_run *run)
         keyspace_is_read_only(run->outer->keyspace) && run->outer->rehearsal == NULL;
     e->spent_max = may_be_killed ? UINT64_MAX : settings->script_instructions_max;
     e->memory_max = settings->script_memory_max;
-    e->prices_numbers = run->outer->level >= FEATURE_LEVEL_NUMBERS_PRICED;
-    begin_counts(e);
+    begin_counts(e, run->outer->level);
 }
 
 static void begin_run(struct script_engine *e, lua_State *L)
@@ -467,6 +473,7 @@ static void end_limits(struct script_engine *e, lua_State *L)
 {
     lua_sethook(L, NULL, 0, 0);
     e->running = NULL;
+    e->numbers_keys = false;
     e->block_max = e->collect_at = SIZE_MAX;
     e->spent_max = e->check_at = UINT64_MAX;
 }
@@ -483,13 +490,11 @@ static void set_global_strings(lua_State *L, const char *name, const struct byte
     lua_pop(L, 1);
 }
 
-/* A library runs as a whole before its function does: its variables live as long as the call, for
- * what lived longer would not be the same on a node that has started again. */
-static int call_function(lua_State *L)
+/* Of the compiled library on top. */
+static int run_top_level(lua_State *L)
 {
     struct script_engine *e = engine_of(L);
-    const struct script_run *run = e->run;
-    const struct script_library library = {.source = run->source};
+    const struct script_library library = {0};
     lua_newtable(L);
     lua_setfield(L, LUA_REGISTRYINDEX, FUNCTIONS);
     e->library = &library;
@@ -497,6 +502,15 @@ static int call_function(lua_State *L)
     lua_call(L, 0, 0); /* an error ends the run: after_run() takes all back */
     lua_show_globals(L, false);
     e->library = NULL;
+    return 0;
+}
+
+/* Its argument is the compiled library, if the top level has yet to run. */
+static int call_function(lua_State *L)
+{
+    const struct script_run *run = engine_of(L)->run;
+    if (lua_gettop(L) > 0)
+        run_top_level(L);
     lua_getfield(L, LUA_REGISTRYINDEX, FUNCTIONS);
     lua_getfield(L, -1, run->name);
     if (!lua_isfunction(L, -1))
@@ -507,40 +521,72 @@ static int call_function(lua_State *L)
     return 1;
 }
 
-/* On the run's own thread, protected: nothing that it raises gets further than here. */
-static int run_on_thread(lua_State *L)
+/* The stack has on_error, a function and its arguments. true: its result is on top. */
+static bool call_within_limits(struct script_engine *e, lua_State *L)
 {
-    struct script_engine *e = engine_of(L);
     struct script_run *run = e->run;
-    lua_settop(L, 0);
-    lua_pushcfunction(L, on_error);
-    int arguments = 0;
-    if (run->library.size > 0) {
-        lua_pushcfunction(L, call_function);
-        arguments = 1;
-    } else {
-        set_global_strings(L, "KEYS", run->keys, run->key_count);
-        set_global_strings(L, "ARGV", run->args, run->arg_count);
-    }
-    if (!push_compiled(e, L, run)) {
-        buf_printf(run->error, "ERR Error compiling script (new function): %s",
-                   lua_tostring(L, -1));
-        run->failed = true;
-        return 0;
-    }
+    e->spent = run->instructions;
     set_limits(e, run);
     begin_run(e, L);
-    const int status = lua_pcall(L, arguments, 1, 1);
+    const int status = lua_pcall(L, lua_gettop(L) - 2, 1, 1);
     end_limits(e, L);
     if (status == LUA_ERRMEM && e->end == SCRIPT_RUNS)
         e->end = SCRIPT_OVER_MEMORY;
     run->end = e->end;
     run->instructions = e->spent;
-    if (e->end != SCRIPT_RUNS)
-        return 0;
-    if (status != 0)
+    if (e->end == SCRIPT_RUNS && status != 0)
         take_error(L, run);
-    else
+    return e->end == SCRIPT_RUNS && status == 0;
+}
+
+/* false: the run has failed. */
+static bool push_source(struct script_engine *e, lua_State *L)
+{
+    e->run->failed = !push_compiled(e, L, e->run);
+    if (e->run->failed)
+        buf_printf(e->run->error, "ERR Error compiling script (new function): %s",
+                   lua_tostring(L, -1));
+    return !e->run->failed;
+}
+
+/* Sets FUNCTIONS and run->instructions; false: the run has ended. The top level has a thread of its
+ * own, so that the function's stack and counts are the same whether it ran or not. */
+static bool prepare_library(struct script_engine *e, lua_State *L)
+{
+    if (lua_use_kept_library(e))
+        return true;
+    lua_State *own = lua_newthread(L);
+    lua_pushcfunction(own, on_error);
+    lua_pushcfunction(own, run_top_level);
+    if (!push_source(e, own))
+        return false;
+    const size_t before = e->bytes;
+    if (!call_within_limits(e, own))
+        return false;
+    lua_pop(L, 1);
+    if (!e->has_collected && e->bytes < before + KEPT_MAX)
+        lua_keep_library(e);
+    return true;
+}
+
+/* On the run's own thread, protected: nothing that it raises gets further than here. */
+static int run_on_thread(lua_State *L)
+{
+    struct script_engine *e = engine_of(L);
+    struct script_run *run = e->run;
+    const bool is_function = run->library.size > 0;
+    lua_settop(L, 0);
+    lua_pushcfunction(L, on_error);
+    if (is_function) {
+        lua_pushcfunction(L, call_function);
+    } else {
+        set_global_strings(L, "KEYS", run->keys, run->key_count);
+        set_global_strings(L, "ARGV", run->args, run->arg_count);
+    }
+    const bool is_ready = is_function && run->outer->level >= FEATURE_LEVEL_LIBRARIES_KEPT
+                              ? prepare_library(e, L)
+                              : push_source(e, L);
+    if (is_ready && call_within_limits(e, L))
         lua_reply(L, run->outer, run->protocol);
     return 0;
 }
@@ -548,6 +594,8 @@ static int run_on_thread(lua_State *L)
 static void after_run(struct script_engine *e)
 {
     lua_State *L = e->lua;
+    lua_forget_keys(e);
+    lua_leave_library(e);
     e->run = NULL;
     if (e->library != NULL)
         lua_show_globals(L, false);
@@ -565,6 +613,7 @@ static void after_run(struct script_engine *e)
     if (e->reply.capacity > LARGE_BLOCK)
         buf_clear(&e->reply);
     if (e->bytes > e->begin_bytes + GARBAGE_MAX) {
+        lua_drop_libraries(e);
         collect(e, L);
         e->begin_bytes = e->bytes;
     }
@@ -599,8 +648,8 @@ static int load_on_thread(lua_State *L)
     lua_setfield(L, LUA_REGISTRYINDEX, FUNCTIONS);
     e->spent_max = library->instructions_max;
     e->memory_max = library->memory_max;
-    e->prices_numbers = library->level >= FEATURE_LEVEL_NUMBERS_PRICED;
-    begin_counts(e);
+    e->spent = 0;
+    begin_counts(e, library->level);
     lua_show_globals(L, true);
     begin_run(e, L);
     const int status = lua_pcall(L, 0, 0, 1);
@@ -666,6 +715,7 @@ struct script_engine *script_engine_new(void)
     find_concat_buffer(e->lua);
     CHECK(e->concat_buffer != NULL);
     CHECK(lua_gettop(e->lua) == 0);
+    after_run(e); /* grows the registry: the first run must count what all later ones do */
     collect(e, e->lua);
     e->begin_bytes = e->bytes;
     e->is_open = true;

@@ -29,6 +29,10 @@
 #define CHARGE_BYTES 64         /* bytes copied or allocated for the price of an instruction */
 #define COROUTINE_DEPTH_MAX 64  /* coroutines that resume one another: each takes C stack */
 
+#define COMPILED "compiled" /* in the registry: name -> function */
+#define NAMES "names"       /* object -> what tostring called it, of this run */
+#define FUNCTIONS "functions" /* what the library registered, of this run */
+
 #define COUNTED_FIELD "ignore_error_stats_update" /* of an error that was told to the host */
 #define READONLY_TEXT "Attempt to modify a readonly table"
 
@@ -50,6 +54,7 @@ struct script_engine {
     size_t bytes;               /* that Lua holds */
     void *string_table, *concat_buffer;
     size_t string_table_size, concat_buffer_size;
+    size_t slot_bytes;          /* of frozen tables; not counted, since earlier versions had none */
     void *newest;               /* the block that was allocated last */
     size_t newest_size;
     size_t string_block;        /* of the string that is being looked for, or made; 0: none */
@@ -65,6 +70,11 @@ struct script_engine {
     size_t begin_bytes, collect_at; /* counted bytes: at the start; from where on to collect */
     bool has_collected;
     enum script_end end;
+
+    bool numbers_keys;          /* while a script runs, from FEATURE_LEVEL_OBJECT_KEYS on */
+    int numbered_keys;
+    const void *kept_objects;   /* a table with those of the run's library as keys, or NULL */
+    bool kept_has_changed;
 
     uint32_t coroutine_depth;
     uint32_t table_names;       /* given by tostring */
@@ -101,6 +111,13 @@ static inline void lua_charge_number(lua_State *L, size_t size)
 /* What ^ has cost since it was last asked, and, if that is priced, numbers that Lua itself has made
  * text of. */
 uint64_t lua_take_unseen_price(bool prices_numbers);
+
+/* Whether a key of this type stands at the same place of its table on every node. */
+static inline bool lua_key_has_order(lua_State *L, int type)
+{
+    return type == LUA_TSTRING || type == LUA_TNUMBER || type == LUA_TBOOLEAN ||
+           engine_of(L)->numbers_keys;
+}
 
 /* Raises again what must not be caught: to be called where errors are caught. */
 void lua_raise_end(lua_State *L);
@@ -147,6 +164,17 @@ void lua_open_bit(lua_State *L);
 void lua_open_struct(lua_State *L);
 void lua_open_json(lua_State *L);
 void lua_open_msgpack(lua_State *L);
+
+/* script_lua_keys.c: at the end of a run; before a table or its metatable is set. */
+void lua_forget_keys(struct script_engine *e);
+void lua_note_change(struct script_engine *e, const void *table);
+
+/* script_lua_kept.c, of the library of e->run, outside its limits. The first sets FUNCTIONS and
+ * run->instructions as the top level would; if it cannot, the second may follow a run of that. */
+bool lua_use_kept_library(struct script_engine *e);
+void lua_keep_library(struct script_engine *e);
+void lua_leave_library(struct script_engine *e); /* at the end of any run */
+void lua_drop_libraries(struct script_engine *e);
 
 /* script_lua_reply.c: the reply at the start of b as a value on the stack; its size. */
 size_t lua_push_reply(lua_State *L, struct bytes b);

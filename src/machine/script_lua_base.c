@@ -8,7 +8,6 @@
 
 #include "base/panic.h"
 
-#define NAMES "names"
 #define FROZEN_META "frozen" /* in the registry: what getmetatable shows of frozen tables */
 #define FROZEN_MARK "__frozen"
 
@@ -18,8 +17,27 @@ static const char *const removed[] = {
 
 /* --- frozen tables ---------------------------------------------------------------------------- */
 
+/* Lua stores a key before it asks __newindex. So that a refused write leaves no trace, a frozen
+ * table has one slot from the start, and always the same key in it. */
+static void reset_slot(lua_State *L, int table)
+{
+    lua_pushboolean(L, true);
+    lua_pushnil(L);
+    lua_rawset(L, table);
+}
+
+static void push_empty(lua_State *L)
+{
+    struct script_engine *e = engine_of(L);
+    lua_newtable(L);
+    const size_t before = e->bytes;
+    reset_slot(L, lua_gettop(L));
+    e->slot_bytes += e->bytes - before;
+}
+
 static int refuse_write(lua_State *L)
 {
+    reset_slot(L, 1);
     return luaL_error(L, READONLY_TEXT);
 }
 
@@ -48,7 +66,7 @@ static int missing_global(lua_State *L)
 /* {__index, __newindex, __metatable, mark} around the table on top. */
 void lua_freeze(lua_State *L)
 {
-    lua_newtable(L);
+    push_empty(L);
     lua_createtable(L, 0, 4);
     lua_pushvalue(L, -3);
     lua_setfield(L, -2, "__index");
@@ -86,6 +104,7 @@ static int base_setmetatable(lua_State *L)
     if (luaL_getmetafield(L, 1, "__metatable"))
         return luaL_error(L, "cannot change a protected metatable");
     lua_settop(L, 2);
+    lua_note_change(engine_of(L), lua_topointer(L, 1));
     lua_setmetatable(L, 1);
     return 1;
 }
@@ -205,8 +224,7 @@ static int base_next(lua_State *L)
         lua_pushnil(L);
         return 1;
     }
-    const int type = lua_type(L, -2);
-    if (type != LUA_TSTRING && type != LUA_TNUMBER && type != LUA_TBOOLEAN)
+    if (!lua_key_has_order(L, lua_type(L, -2)))
         return luaL_error(L, "keys that are tables, functions or userdata have no order that is "
                              "the same on every node: pairs and next refuse them");
     return 2;
@@ -516,7 +534,7 @@ static void open_os(lua_State *L)
 /* The metatable that frozen tables and strings show: empty and frozen itself. */
 static void make_frozen_meta(lua_State *L)
 {
-    lua_newtable(L);
+    push_empty(L);
     lua_createtable(L, 0, 3);
     lua_pushcfunction(L, refuse_write);
     lua_setfield(L, -2, "__newindex");
@@ -546,7 +564,8 @@ static void refuse_missing(lua_State *L)
     lua_setmetatable(L, -2);
 }
 
-/* What a library sees while it is loaded: redis, and little in it. */
+/* What a library sees while it is loaded: redis, and little in it. script_lua_kept.c relies on
+ * that. */
 static void make_load_globals(lua_State *L)
 {
     lua_createtable(L, 0, 1);

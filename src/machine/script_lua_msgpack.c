@@ -101,7 +101,7 @@ static bool is_array(lua_State *L, size_t *count)
     while (lua_next(L, -2) != 0) {
         lua_pop(L, 1);
         const int type = lua_type(L, -1);
-        if (type != LUA_TNUMBER && type != LUA_TSTRING && type != LUA_TBOOLEAN)
+        if (!lua_key_has_order(L, type))
             luaL_error(L, "keys that are tables, functions or userdata have no order that is the "
                           "same on every node: cmsgpack refuses them");
         const lua_Number n = type == LUA_TNUMBER ? lua_tonumber(L, -1) : 0;

@@ -366,7 +366,7 @@ static int redis_register_function(lua_State *L)
                              "and must be at least one character long");
     if (f.name.size > FUNCTION_NAME_MAX)
         return raise_text(L, "Function names are of at most 255 characters");
-    lua_getfield(L, LUA_REGISTRYINDEX, "functions");
+    lua_getfield(L, LUA_REGISTRYINDEX, FUNCTIONS);
     lua_pushvalue(L, 3);
     lua_rawget(L, -2);
     if (!lua_isnil(L, -1))

@@ -48,6 +48,18 @@ static int table_move(lua_State *L)
     return lua_call_stock(L);
 }
 
+/* Lua takes the position as an int, and moves each index from there on, also those below 1. */
+static int table_insert(lua_State *L)
+{
+    if (lua_gettop(L) == 3 && lua_istable(L, 1) && lua_isnumber(L, 2) &&
+        engine_of(L)->run->outer->level >= FEATURE_LEVEL_INSERT_PRICED) {
+        const int64_t position = (int32_t)lua_arg_integer(L, 2);
+        if (position < 1)
+            lua_charge(L, elements_of(L) + (uint64_t)-position);
+    }
+    return table_move(L);
+}
+
 static int table_walk(lua_State *L)
 {
     lua_charge(L, elements_of(L));
@@ -81,7 +93,7 @@ static int table_foreach(lua_State *L)
 }
 
 static const luaL_Reg table_wrapped[] = {
-    {"concat", table_concat}, {"sort", table_sort}, {"insert", table_move},
+    {"concat", table_concat}, {"sort", table_sort}, {"insert", table_insert},
     {"remove", table_move}, {"maxn", table_walk}, {"foreachi", table_walk},
 };
 

@@ -1,7 +1,8 @@
 /* fuzz_script.c -- any bytes, read as calls of all functions that a script has, with any arguments:
  *   - a script ends, with a reply, and no node with it (ASan looks at what the libraries read);
  *   - what it came to, stored by itself, is the same on a node with another history of scripts, and
- *     where nobody reads the reply. */
+ *     where nobody reads the reply; so are its counts of instructions and memory;
+ *   - the same of a function, whose library one node has kept. */
 
 #include "test.h"
 
@@ -40,7 +41,7 @@ static const char *const functions[] = {
     "cmsgpack.unpack_limit", "cmsgpack.unpack_one", "struct.pack", "struct.unpack", "struct.size",
     "redis.sha1hex", "redis.error_reply", "redis.status_reply", "redis.setresp", "redis.log",
     "redis.acl_check_cmd", "redis.replicate_commands", "redis.set_repl", "redis.call",
-    "redis.pcall", "redis.call", "redis.pcall",
+    "redis.pcall", "redis.call", "redis.pcall", "put",
 };
 
 static const char *const commands[] = {
@@ -54,7 +55,7 @@ static const char *const literals[] = {
     "0", "-1", "1", "2", "255", "1e15", "-1e300", "0/0", "1/0", "2^53", "-2^31", "0.5", "nil",
     "true", "false", "{}", "{1,2,{3}}", "{a=1,b={2}}", "loop", "print", "string.len", "tostring",
     "function(...) return ... end", "function() error({}) end", "'k'", "'%s%d%q'", "'(.-)%1'",
-    "'%b()'", "'>I4sBc0'", "'[1,{\"a\":2}]'", "''", "string.rep('x', 5000)",
+    "'%b()'", "'>I4sBc0'", "'[1,{\"a\":2}]'", "''", "string.rep('x', 5000)", "_G", "shared", "put",
 };
 
 static struct world worlds[2];
@@ -92,18 +93,27 @@ static void write_step(struct reader *r)
 }
 
 /* Each call is tried, and what came of it kept, for later ones and for the state. */
-static struct bytes write_script(struct bytes steps)
+static struct bytes write_script(struct bytes steps, bool is_function)
 {
     struct reader r;
     reader_init(&r, steps);
     buf_reset(&script);
-    buf_append_string(&script, "local r, t, loop = {}, {}, {} loop[1] = loop "
+    buf_append_string(&script, is_function ? "#!lua name=l\n" : "");
+    buf_append_string(&script, "local loop, shared, last = {}, {3, 1, a = 2} loop[1] = loop "
+                               "local function put(t, k, v) last, t[k] = v, last return t end "
+                               "local function main(KEYS, ARGV) local r, t = {}, {} "
                                "local function s(f, ...) local ok, x, y = pcall(f, ...) "
                                "r[#r + 1] = x if y ~= nil then r[#r + 1] = y end "
                                "t[#t + 1] = tostring(ok) .. tostring(x) .. tostring(y) end ");
     for (uint32_t i = 0; i < STEPS_MAX && reader_left(&r) > 0; i++)
         write_step(&r);
-    buf_append_string(&script, "redis.call('set', 'out', table.concat(t, '|')) return r[#r]");
+    if (rounds % 16 < 2) /* where it collects shows in the clock */
+        buf_append_string(&script, "if not KEYS[1] then for i = 1, 20000 do local g = {} end end ");
+    buf_append_string(&script, "local c, n = os.clock(), 0 while os.clock() == c do n = n + 1 end "
+                               "redis.call('set', 'out', table.concat(t, '|') .. c .. n) "
+                               "return r[#r] end ");
+    buf_append_string(&script, is_function ? "redis.register_function('main', main)"
+                                           : "return main(KEYS, ARGV)");
     return buf_bytes(&script);
 }
 
@@ -118,14 +128,17 @@ static void set_setting(struct world *w, const char *name, const char *value)
 
 static void next_worlds(void)
 {
+    const uint64_t era = rounds / ROUNDS_OF_A_WORLD;
     if (rounds++ % ROUNDS_OF_A_WORLD > 0)
         return;
     for (size_t i = 0; i < ARRAY_COUNT(worlds); i++) {
         if (rounds > 1)
             world_clear(&worlds[i]);
         world_init(&worlds[i], 64 << 20);
+        if (era % 3 > 0)
+            world_raise_level(&worlds[i], FEATURE_LEVEL_MAX);
         set_setting(&worlds[i], "script-instructions-max", "200000");
-        set_setting(&worlds[i], "script-memory-max", "8388608");
+        set_setting(&worlds[i], "script-memory-max", era % 2 == 0 ? "8388608" : "1048576");
         set_setting(&worlds[i], "apply-rows-max", "10000");
     }
     worlds[1].protocol = 3;
@@ -157,6 +170,27 @@ static void run_in(struct world *w, struct bytes source, const struct bytes text
     arena_reset(&w->arena);
 }
 
+/* With try_first as at its origin: a read that ends at the first write. That one has a key. */
+static void call_in(struct world *w, struct bytes source, const struct bytes texts[static TEXTS],
+                    bool try_first)
+{
+    const struct bytes load[] = {BYTES("function"), BYTES("load"), BYTES("replace"), source};
+    apply_request_of(w, &(struct request){.kind = REQ_COMMAND, .args = load, .arg_count = 4});
+    struct bytes args[3 + TEXTS] = {BYTES("fcall"), BYTES("main"), BYTES("1")};
+    memcpy(args + 3, texts, TEXTS * sizeof(*texts));
+    const struct request r = {.kind = REQ_COMMAND, .args = args, .arg_count = ARRAY_COUNT(args)};
+    if (try_first) {
+        struct reply reply = {.out = &w->replies, .protocol = 2};
+        machine_read(w->m, &(struct read_run){.request = &r, .judge_by_log = true, .reply = &reply});
+        buf_reset(&w->replies);
+    }
+    args[2] = BYTES("0");
+    apply_request_of(w, &r);
+    CHECK(w->deaf || w->reply_size > 0);
+    buf_reset(&w->events);
+    arena_reset(&w->arena);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const uint8_t *end = size == 0 ? NULL : memchr(data, 0xff, size); /* then come the texts */
@@ -175,9 +209,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                   "return {pcall(cjson.decode, ARGV[2]), pcall(cmsgpack.unpack, ARGV[1])}"),
             texts);
     worlds[1].deaf = rounds % 2 == 0;
-    const struct bytes source = write_script(steps);
-    for (size_t i = 0; i < ARRAY_COUNT(worlds); i++)
-        run_in(&worlds[i], source, texts);
+    const bool is_function = rounds % 3 == 0;
+    const struct bytes source = write_script(steps, is_function);
+    for (size_t i = 0; i < ARRAY_COUNT(worlds); i++) {
+        if (is_function)
+            call_in(&worlds[i], source, texts, i == 1);
+        else
+            run_in(&worlds[i], source, texts);
+    }
     worlds[1].deaf = false;
     CHECK(keyspace_digest(worlds[0].k) == keyspace_digest(worlds[1].k));
     return 0;

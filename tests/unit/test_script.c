@@ -144,12 +144,12 @@ static bool check_line(struct world *w, const char *line, const char *want)
     return same;
 }
 
-static void replies_are_those_of_redis(void **state)
+static void check_replies(uint32_t level)
 {
-    (void)state;
     struct world w;
     static char line[8192], want[8192];
     world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, level);
     FILE *f = open_scripts();
     uint32_t checked = 0, different = 0;
     line[0] = '\0';
@@ -166,6 +166,13 @@ static void replies_are_those_of_redis(void **state)
     assert_int_equal(different, 0);
     fclose(f);
     world_clear(&w);
+}
+
+static void replies_are_those_of_redis(void **state)
+{
+    (void)state;
+    check_replies(FEATURE_LEVEL_FIRST);
+    check_replies(FEATURE_LEVEL_MAX);
 }
 
 /* What a node knows of the use of keys must not come into a row; who only reads may be told. */

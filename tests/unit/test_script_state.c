@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "machine/machine_internal.h"
+#include "machine/script.h"
 #include "machine_world.h"
 
 #define CACHE_BYTES ((size_t)8 << 20)
@@ -25,6 +27,8 @@ static int tear_down(void **state)
     world_clear(*state);
     return 0;
 }
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static void set_setting(struct world *w, const char *name_and_value)
 {
@@ -75,12 +79,224 @@ static void a_transaction_that_is_taken_back_leaves_no_library(void **state)
     assert_string_equal(run(w, "FCALL kept 0"), "-ERR Function not found\r\n");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+static const char *eval(struct world *w, const char *script)
+{
+    const struct bytes args[] = {BYTES("eval"), bytes_from_string(script), BYTES("0")};
+    const struct request r = {.kind = REQ_COMMAND, .args = args, .arg_count = 3};
+    return apply_request_of(w, &r);
+}
+
+static void restart(struct world *w)
+{
+    world_flush(w);
+    world_reopen(w, CACHE_BYTES);
+}
+
+/* Garbage stays between runs, so each has other addresses. */
+static void objects_as_keys_give_one_order_and_one_price(void **state)
+{
+    static const char *const scripts[] = {
+        "local t, all = {}, {} for i = 1, 30 do all[i] = {} t[all[i]] = 1 t['k' .. i] = i end "
+        "for i = 1, 30 do t[all[i]] = nil end return cjson.encode(t)",
+        "local t = {} for i = 1, 2000 do local o = {} t[o] = 1 if i % 3 > 0 then t[o] = nil end "
+        "end return tostring(os.clock())",
+        "local t, r = {}, '' for i = 1, 30 do local f = function() end "
+        "t[f], t[coroutine.create(f)] = i, -i end for k, v in pairs(t) do r = r .. v end return r",
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(scripts); i++) {
+        const char *first = eval(*state, scripts[i]);
+        assert_int_equal(*first, '$');
+        for (int again = 0; again < 20; again++)
+            assert_string_equal(eval(*state, scripts[i]), first);
+    }
+}
+
+static void objects_as_keys_come_back_as_themselves(void **state)
+{
+    struct world *w = *state;
+    set_setting(w, "script-memory-max 1048576");
+    assert_string_equal(
+        eval(w, "local t, sum = {}, 0 for i = 1, 100 do t[{i}] = i end "
+                "for i = 1, 50000 do local garbage = {} end "
+                "for k, v in pairs(t) do sum = sum + k[1] + rawget(t, k) + t[k] t[k] = nil end "
+                "return {sum, next(t) == nil, t[{}] == nil, not pcall(next, t, {})}"),
+        "*4\r\n:15150\r\n:1\r\n:1\r\n:1\r\n");
+    assert_string_equal(
+        eval(w, "local t = {[{}] = 1} return next({[cjson.null] = 1}) == cjson.null"), ":1\r\n");
+    assert_string_equal(eval(w, "return {map = {[{ok = 'a'}] = 2}}"), "*2\r\n+a\r\n:2\r\n");
+    assert_string_equal(eval(w, "return next(cmsgpack.unpack(cmsgpack.pack({[{7}] = 1})))"),
+                        "*1\r\n:7\r\n");
+    assert_has(eval(w, "return cjson.encode({[{}] = 1})"), "Cannot serialise table: table key");
+    assert_has(eval(w, "local t = {} while true do t[{}] = 1 end"), "script-memory-max");
+}
+
+/* Collects several times; where it does shows in the clock. */
+#define PROBE                                                                                      \
+    "local function deep(n) return n > 0 and deep(n - 1) + 1 or 0 end deep(300) "                  \
+    "for i = 1, 80000 do local garbage = function() end end "                                      \
+    "local clock, steps = os.clock(), 0 while os.clock() == clock do steps = steps + 1 end "       \
+    "return clock .. ' ' .. steps"
+
+#define STATEFUL                                                                                   \
+    HEAD "local n, unset, words = 1, nil, ('a b c'):gmatch('%%a') "                                \
+         "local t = {list = {3, 1, 2}, map = {a = 1, b = 2, c = 3, e = 4}, err = 'ERR x'} "        \
+         "t.self, t.map.a = t, nil function t.bump() n = n + 1 end "                               \
+         "for i = 1, 3456 do end "                                                                 \
+         "redis.register_function('show', function() return cjson.encode({n, not unset, words(), " \
+         "  t.list, t.map, not getmetatable(t), not t.line, os.clock()}) end) "                    \
+         "redis.register_function('probe', function() " PROBE " end) "                             \
+         "redis.register_function('change', function() %s end)"
+
+static void load_stateful(struct world *w, const char *change)
+{
+    char library[1500];
+    snprintf(library, sizeof(library), STATEFUL, change);
+    load(w, library);
+}
+
+static void no_call_sees_what_another_did_to_the_library(void **state)
+{
+    static const char *const changes[] = {
+        "n = 2",
+        "unset = {}",
+        "t.bump()",
+        "t = nil",
+        "words()",
+        "t.list[1] = 9",
+        "rawset(t.map, 'b', 9)",
+        "table.sort(t.list)",
+        "table.insert(t.list, 1)",
+        "setmetatable(t, {})",
+        "error(t)",
+        "t.map[{}] = 1",
+        "for i = 1, 99 do t.map[-i] = 1 end for i = 1, 99 do t.map[-i] = nil end",
+        "coroutine.wrap(function() t.map.b = 9 end)()",
+        "for i = 1, 50000 do local garbage = {} end n, t.map.b = 9, 9",
+        "n = 9 while true do end",
+    };
+    struct world *w = *state;
+    set_setting(w, "script-memory-max 1048576");
+    set_setting(w, "script-instructions-max 1000000");
+    for (size_t i = 0; i < ARRAY_COUNT(changes); i++) {
+        load_stateful(w, changes[i]);
+        const char *fresh = run(w, "FCALL show 0");
+        assert_has(fresh, "[1,true,\"a\",[3,1,2],{");
+        run(w, "FCALL change 0");
+        assert_string_equal(run(w, "FCALL show 0"), fresh);
+        load_stateful(w, changes[i]);
+        run(w, "FCALL change 0"); /* the call that keeps it */
+        assert_string_equal(run(w, "FCALL show 0"), fresh);
+    }
+}
+
+static void a_kept_library_is_counted_as_one_that_runs(void **state)
+{
+    struct world *w = *state;
+    set_setting(w, "script-memory-max 1048576");
+    load_stateful(w, "");
+    const char *fresh = run(w, "FCALL probe 0");
+    assert_int_equal(*fresh, '$');
+    run(w, "FCALL show 0");
+    assert_string_equal(run(w, "FCALL probe 0"), fresh);
+    restart(w);
+    assert_string_equal(run(w, "FCALL probe 0"), fresh);
+
+    set_setting(w, "script-memory-max 4194304");
+    load(w, LIBRARY("f", "(1)") "for i = 1, 200000 do end local text = ('x'):rep(300000)");
+    assert_string_equal(run(w, "FCALL f 0"), ":1\r\n");
+    set_setting(w, "script-memory-max 1048576");
+    assert_has(run(w, "FCALL f 0"), "string too large");
+    set_setting(w, "script-memory-max 4194304");
+    assert_string_equal(run(w, "FCALL f 0"), ":1\r\n");
+    set_setting(w, "script-instructions-max 100000");
+    assert_has(run(w, "FCALL f 0"), "script-instructions-max");
+}
+
+static void a_top_level_runs_once_for_many_calls(void **state)
+{
+    struct world *w = *state;
+    load(w, HEAD "local t = {} for i = 1, 5000 do t[i] = {i} end "
+                 "redis.register_function('f', function() return {t[7][1]} end)");
+    run(w, "FCALL f 0");
+    const struct script_engine *engine = script_engine_of(w->m);
+    const size_t before = script_engine_bytes(engine);
+    assert_string_equal(run(w, "FCALL f 0"), "*1\r\n:7\r\n");
+    assert_in_range(script_engine_bytes(engine), before, before + 5000);
+    for (int i = 0; i < 12000; i++) /* through collections */
+        assert_string_equal(run(w, "FCALL f 0"), "*1\r\n:7\r\n");
+
+    load(w, HEAD "local key = {} local t = {[key] = 7} "
+                 "redis.register_function('f', function() return t[key] end)");
+    for (int i = 0; i < 2; i++)
+        assert_string_equal(run(w, "FCALL f 0"), ":7\r\n");
+}
+
+#define NESTED(text)                                                                               \
+    "local f = function() local f = function() local f = function() " text " end end end "
+#define DEEP NESTED(NESTED(NESTED(NESTED(NESTED(NESTED(NESTED(NESTED(""))))))))
+
+static void earlier_runs_do_not_move_the_collections_of_a_script(void **state)
+{
+    static const char *const earlier[] = {
+        "return 1",
+        "for _, t in ipairs({_G, redis, string, table, math, bit, os, cjson, getmetatable('')}) do "
+        "pcall(function() t.a = 1 end) pcall(function() t[1] = 1 end) "
+        "pcall(function() t[{}] = 1 end) end",
+        "return tostring({})",
+        "for i = 1, 100000 do local text = 'a' .. i end",
+        NESTED(NESTED(NESTED(NESTED(NESTED(NESTED(NESTED(NESTED(DEEP)))))))),
+        "return nothing is Lua",
+    };
+    struct world *w = *state;
+    set_setting(w, "script-memory-max 1048576");
+    const char *script = DEEP "if redis.call('exists', 'short') == 1 then return end " PROBE;
+    const char *first = eval(w, script);
+    assert_int_equal(*first, '$');
+    restart(w);
+    assert_string_equal(eval(w, script), first);
+    run(w, "SET short 1");
+    eval(w, script); /* stays compiled */
+    run(w, "DEL short");
+    assert_string_equal(eval(w, script), first);
+    for (size_t i = 0; i < ARRAY_COUNT(earlier); i++) {
+        eval(w, earlier[i]);
+        if (strcmp(eval(w, script), first) != 0)
+            fail_msg("after %s", earlier[i]);
+    }
+}
+
+/* Lua's table of strings grows beyond what one allocation of a script may take. */
+static void strings_of_earlier_runs_take_no_memory_from_a_script(void **state)
+{
+    struct world *w = *state;
+    set_setting(w, "script-memory-max 1048576");
+    for (int i = 0; i < 30; i++)
+        assert_string_equal(eval(w, "local n = redis.call('incr', 'n') "
+                                    "for i = 1, 5000 do local s = n .. ' ' .. i end return 1"),
+                            ":1\r\n");
+    assert_int_equal(*eval(w, PROBE), '$');
+}
+
+static void inserting_far_below_the_first_index_is_paid_for(void **state)
+{
+    assert_has(eval(*state, "table.insert({}, -2e9, 1)"), "script-instructions-max");
+    assert_has(eval(*state, "table.insert({}, 2^31, 1)"), "script-instructions-max");
+    assert_string_equal(eval(*state, "local t = {7} table.insert(t, 0, 1) return t[0] + t[2]"),
+                        ":8\r\n");
+}
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_transaction_that_is_taken_back_leaves_no_library),
+        TEST(objects_as_keys_give_one_order_and_one_price),
+        TEST(objects_as_keys_come_back_as_themselves),
+        TEST(no_call_sees_what_another_did_to_the_library),
+        TEST(a_kept_library_is_counted_as_one_that_runs),
+        TEST(a_top_level_runs_once_for_many_calls),
+        TEST(earlier_runs_do_not_move_the_collections_of_a_script),
+        TEST(strings_of_earlier_runs_take_no_memory_from_a_script),
+        TEST(inserting_far_below_the_first_index_is_paid_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
