@@ -1,5 +1,5 @@
-"""grammar_tests.py -- every command with arguments drawn from its grammar in COMMAND DOCS: alone, in MULTI, and in
-scripts that read or write. No node may end or hang, and all must hold the same state, also after a replay.
+"""grammar_tests.py -- every command with arguments drawn from its grammar in COMMAND DOCS: alone, in MULTI, taken back, and
+in scripts that read or write. No node may end or hang, and all must hold the same state, also after a replay.
 
 AVOW_GRAMMAR_SEED and AVOW_GRAMMAR_ROUNDS choose another or a longer run."""
 from __future__ import annotations
@@ -12,6 +12,7 @@ from typing import Any
 
 from avow import Client, Cluster, Node
 from bulk_tests import check_sound
+from config_tests import refused
 from snapshot_tests import wait_for
 
 SEED = int(os.environ.get("AVOW_GRAMMAR_SEED", "1"))
@@ -30,6 +31,7 @@ TEXTS = ["a", "a", "g", "g", "1", "", "*", "-", "+", "$", ">", "0", "1-1", "2-0"
 DOUBLES = ["0", "1", "13.5", "-1", "38", "1e300", "inf", "-inf", "nan"]
 READS = "return redis.pcall(unpack(ARGV))"
 WRITES = "redis.call('set', 'written', 1) redis.call('set', 'reply', cmsgpack.pack(redis.pcall(unpack(ARGV)), os.clock()))"
+TOO_MUCH = [["SETRANGE", "much:0", "1000000", "x"], ["BITOP", "NOT", "much:0", "much:0"]]
 
 Words = list[str]
 
@@ -137,8 +139,12 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
     with Cluster(3, namespaces=False, options=OPTIONS) as cluster:
         cluster.nodes[2].options = ["--cache-size", "1mb"]
         cluster.form()
-        cluster.nodes[0].call("CONFIG", "SET", "apply-bytes-max", "4mb")
+        cluster.nodes[0].call("CONFIG", "SET", "apply-bytes-max", "1800kb")
         cluster.nodes[0].call("ACL", "SETUSER", "limited", "on", "nopass", "+@all", "~*:0", "%R~*:1", "~written", "&a", "db=0")
+        client = send(cluster.nodes[0], [])
+        for words in [["MULTI"], *TOO_MUCH]:
+            client.call(*words)
+        assert "taken back" in refused(client, "EXEC")
         known = commands(cluster.nodes[0].call("COMMAND", "DOCS"))
         assert len(known) > 350, len(known)
         drawer = Drawer(chance, sorted({facts["group"].decode() for facts in known.values()}))
@@ -146,7 +152,8 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
         for name in chance.sample(sorted(known) * ROUNDS, len(known) * ROUNDS):
             drawn = [drawer.command(name, known[name]) for _ in range(4)]
             requests = [["EVAL", READS, "0", *drawn[0]], ["EVAL", WRITES, "0", *drawn[1]], ["MULTI"], drawn[2], ["EXEC"],
-                        ["MULTI"], ["INCR", "written"], drawn[2], ["EXEC"], drawn[3]]
+                        ["MULTI"], ["INCR", "written"], drawn[2], ["EXEC"],
+                        ["MULTI"], drawn[3], *TOO_MUCH, ["EXEC"], drawn[3]]
             before = filling(drawer.group, drawer.key(), chance.choice([3, 200])) if chance.random() < 0.3 else []
             try:
                 run_to_the_end(chance.choice(cluster.nodes), before + chance.choice(SESSIONS) + requests)

@@ -11,6 +11,7 @@
 
 #include "base/encode.h"
 #include "base/prng.h"
+#include "machine/machine_internal.h"
 #include "seed.h"
 
 /* --- parts ------------------------------------------------------------------------------------ */
@@ -259,8 +260,29 @@ static void add_random_end(struct world *w, struct maker *maker, struct prng *p)
     maker_add(maker, &r);
 }
 
+/* Of which a node has more in memory than rows. */
+static void random_code_or_user_words(struct prng *p, char text[static 128])
+{
+    const unsigned k = (unsigned)prng_below(p, 2), n = (unsigned)prng_below(p, 1000);
+    switch (prng_below(p, 7)) {
+    case 0:
+    case 1:
+        snprintf(text, 128, "FUNCTION LOAD REPLACE #!lua\tname=l%u\nredis.register_function('f%u',"
+                            "function()redis.call('incrby','f',%u)end)", k, n % 3, n);
+        return;
+    case 2: snprintf(text, 128, n < 200 ? "FUNCTION FLUSH" : "FUNCTION DELETE l%u", k); return;
+    case 3: snprintf(text, 128, n < 300 ? "ACL DELUSER u%u" : "ACL SETUSER u%u ~%u", k, n); return;
+    case 4: snprintf(text, 128, "EVAL redis.call('spop','s%u',%u) 0", k, n % 3); return;
+    default: snprintf(text, 128, "FCALL f%u 0", n % 3); return;
+    }
+}
+
 static void random_words(struct prng *p, char text[static 128])
 {
+    if (prng_chance(p, 1, 6)) {
+        random_code_or_user_words(p, text);
+        return;
+    }
     if (prng_chance(p, 1, 3)) {
         random_waiting_words(p, text);
         return;
@@ -298,7 +320,11 @@ static void add_random(struct world *w, struct maker *maker, struct prng *p)
     struct request r;
     random_words(p, text);
     random_words(p, other);
-    if (prng_chance(p, 1, 6)) {
+    if (w->m->level >= FEATURE_LEVEL_ROOM && prng_chance(p, 1, 8)) { /* it is taken back */
+        const char *const commands[] = {text, other, "SETRANGE much 200000000 x",
+                                        "BITOP NOT much much", NULL};
+        r = exec_words(w, NULL, 0, commands);
+    } else if (prng_chance(p, 1, 6)) {
         const char *const commands[] = {text, other, NULL};
         const struct watch watch = {.key = BYTES("k1"), .stamp = prng_below(p, 2)};
         r = exec_words(w, &watch, (uint32_t)prng_below(p, 2), commands);
@@ -319,6 +345,8 @@ static void apply_random(struct world *w, uint64_t seed, struct name name)
     prng_seed(&p, seed);
     struct maker maker = {0};
     const uint64_t count = prng_below(&p, 8) + 1;
+    if (w->m->level >= FEATURE_LEVEL_FULL_ENTRY) /* its last entry may have been full */
+        maker_add(&maker, &(struct request){.kind = REQ_RESUME});
     if (prng_chance(&p, 1, 10)) {
         uint8_t limit[4];
         put_le32(limit, (uint32_t)prng_below(&p, 5));
@@ -373,8 +401,14 @@ static void two_nodes_come_to_the_same_state(void **state)
             const uint64_t entry = prng_next(&p);
             const struct name name = {prng_below(&p, 3) + 1, WORLD_BOOT, i};
             b.deaf = prng_chance(&p, 1, 2);
+            if (i == 1 + round * round / 8) {
+                world_raise_level(&a, FEATURE_LEVEL_MAX);
+                world_raise_level(&b, FEATURE_LEVEL_MAX);
+            }
             apply_random(&a, entry, name);
             apply_random(&b, entry, name);
+            assert_int_equal(a.m->entry_made, b.m->entry_made);
+            assert_int_equal(a.m->entry_instructions, b.m->entry_instructions);
             disturb(&b, &p);
             if (keyspace_digest(a.k) != keyspace_digest(b.k))
                 fail_msg("seed %llu: they differ from entry %llu on",
