@@ -67,7 +67,24 @@ double real_tanh(double x) { return of_one(mpfr_tanh, x); }
 double real_exp(double x) { return of_one(mpfr_exp, x); }
 double real_log(double x) { return of_one(mpfr_log, x); }
 double real_log10(double x) { return of_one(mpfr_log10, x); }
-double real_pow(double x, double y) { return of_two(mpfr_pow, x, y); }
+
+static bool is_whole_up_to(double x, double max)
+{
+    return x >= 0 && x <= max && (double)(uint32_t)x == x;
+}
+
+/* Products of whole numbers are exact below 2^53. */
+double real_pow(double x, double y)
+{
+    if (is_whole_up_to(x, UINT32_MAX) && is_whole_up_to(y, DBL_MANT_DIG)) {
+        double power = 1;
+        for (uint32_t i = 0; i < (uint32_t)y; i++)
+            power *= x;
+        if (power < 0x1p53)
+            return power;
+    }
+    return of_two(mpfr_pow, x, y);
+}
 
 /* --- numbers as text -------------------------------------------------------------------------- */
 

@@ -9,18 +9,19 @@ static uint32_t rotate(uint32_t x, unsigned bits)
     return x << bits | x >> (32 - bits);
 }
 
-/* FIPS 180-4 §6.1.2: one block of the message into the running hash. */
+/* FIPS 180-4 §6.1.3: one block of the message into the running hash. */
 static void add_block(uint32_t hash[static 5], const uint8_t *block)
 {
-    uint32_t schedule[80];
+    uint32_t schedule[16];
     for (unsigned t = 0; t < 16; t++)
         schedule[t] = get_be32(block + 4 * (size_t)t);
-    for (unsigned t = 16; t < 80; t++)
-        schedule[t] =
-            rotate(schedule[t - 3] ^ schedule[t - 8] ^ schedule[t - 14] ^ schedule[t - 16], 1);
 
     uint32_t a = hash[0], b = hash[1], c = hash[2], d = hash[3], e = hash[4];
+#pragma GCC unroll 80
     for (unsigned t = 0; t < 80; t++) {
+        if (t >= 16)
+            schedule[t % 16] = rotate(schedule[(t - 3) % 16] ^ schedule[(t - 8) % 16] ^
+                                      schedule[(t - 14) % 16] ^ schedule[t % 16], 1);
         uint32_t mixed, constant;
         if (t < 20) {
             mixed = (b & c) | (~b & d);
@@ -35,7 +36,7 @@ static void add_block(uint32_t hash[static 5], const uint8_t *block)
             mixed = b ^ c ^ d;
             constant = 0xca62c1d6;
         }
-        const uint32_t next = rotate(a, 5) + mixed + e + constant + schedule[t];
+        const uint32_t next = rotate(a, 5) + mixed + e + constant + schedule[t % 16];
         e = d;
         d = c;
         c = rotate(b, 30);

@@ -1,7 +1,6 @@
 #include "machine/script_hints.h"
 
-#include "base/encode.h"
-#include "base/sha1.h"
+#include "base/xxh3.h"
 
 #define HASH_START 0xcbf29ce484222325u /* FNV-1a */
 #define HASH_FACTOR 0x100000001b3u
@@ -9,9 +8,7 @@
 
 uint64_t script_hint_of_name(struct bytes name)
 {
-    uint8_t digest[SHA1_SIZE];
-    sha1(name, digest);
-    return get_le64(digest) | 1;
+    return xxh3(name) | 1;
 }
 
 static uint64_t add(uint64_t hash, uint8_t c)

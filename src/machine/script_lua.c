@@ -130,7 +130,7 @@ static void forget_compiled(struct script_engine *e, lua_State *L)
     lua_newtable(L);
     lua_setfield(L, LUA_REGISTRYINDEX, COMPILED);
     e->cached = 0;
-    e->kept_objects = NULL;
+    lua_watch_tables(NULL);
 }
 
 void script_engine_forget(struct script_engine *e)

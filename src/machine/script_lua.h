@@ -18,6 +18,7 @@
 
 #include <lauxlib.h>
 #include <lua.h>
+#include <math.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
@@ -73,7 +74,6 @@ struct script_engine {
 
     bool numbers_keys;          /* while a script runs, from FEATURE_LEVEL_OBJECT_KEYS on */
     int numbered_keys;
-    const void *kept_objects;   /* a table with those of the run's library as keys, or NULL */
     bool kept_has_changed;
 
     uint32_t coroutine_depth;
@@ -106,6 +106,14 @@ static inline void lua_charge_number(lua_State *L, size_t size)
 {
     if (engine_of(L)->prices_numbers)
         lua_charge(L, 20 + 4 * size);
+}
+
+/* A whole number as "%.14g" and "%.17g" print it, but several times as fast; else empty. */
+static inline struct bytes lua_whole_text(lua_Number n, char digits[static INT64_DIGITS])
+{
+    const bool is_short = (n >= 0 && !signbit(n) && n < 1e14) || (n < 0 && n > -1e14);
+    return is_short && (lua_Number)(int64_t)n == n ? bytes_from_int64((int64_t)n, digits)
+                                                   : BYTES_NONE;
 }
 
 /* What ^ has cost since it was last asked, and, if that is priced, numbers that Lua itself has made
@@ -165,9 +173,11 @@ void lua_open_struct(lua_State *L);
 void lua_open_json(lua_State *L);
 void lua_open_msgpack(lua_State *L);
 
-/* script_lua_keys.c: at the end of a run; before a table or its metatable is set. */
-void lua_forget_keys(struct script_engine *e);
-void lua_note_change(struct script_engine *e, const void *table);
+/* script_lua_keys.c. Tables are given by lua_topointer(). */
+void lua_forget_keys(struct script_engine *e); /* at the end of a run */
+/* A change of a table that is a key of set makes kept_has_changed true; NULL: of none. */
+void lua_watch_tables(const void *set);
+void lua_note_change(lua_State *L, const void *table); /* of its metatable; keys are noticed */
 
 /* script_lua_kept.c, of the library of e->run, outside its limits. The first sets FUNCTIONS and
  * run->instructions as the top level would; if it cannot, the second may follow a run of that. */

@@ -104,7 +104,7 @@ static int base_setmetatable(lua_State *L)
     if (luaL_getmetafield(L, 1, "__metatable"))
         return luaL_error(L, "cannot change a protected metatable");
     lua_settop(L, 2);
-    lua_note_change(engine_of(L), lua_topointer(L, 1));
+    lua_note_change(L, lua_topointer(L, 1));
     lua_setmetatable(L, 1);
     return 1;
 }

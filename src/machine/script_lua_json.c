@@ -62,12 +62,16 @@ static void encode_number(lua_State *L, struct buf *to, int index)
 {
     const struct json_config *c = config_of(L);
     const lua_Number n = lua_tonumber(L, index);
+    char digits[INT64_DIGITS];
+    const struct bytes whole = lua_whole_text(n, digits);
     if (!isfinite(n) && c->encode_invalid == INVALID_OFF)
         refuse_value(L, index, "must not be NaN or Inf");
     if (!isfinite(n) && c->encode_invalid == INVALID_NULL)
         buf_append_string(to, "null");
     else if (isnan(n))
         buf_append_string(to, "nan");
+    else if (whole.size > 0 && whole.size <= (size_t)c->precision)
+        buf_append_bytes(to, whole);
     else
         buf_printf(to, "%.*g", c->precision, n);
     lua_charge_number(L, (size_t)c->precision);

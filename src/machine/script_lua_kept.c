@@ -147,7 +147,7 @@ void lua_keep_library(struct script_engine *e)
         lua_rawgeti(L, s.unvisited, s.unvisited_size--);
     *(struct facts *)lua_newuserdata(L, sizeof(s.facts)) = s.facts;
     lua_rawseti(L, record, RECORD_FACTS);
-    e->kept_objects = s.facts.has_tables ? lua_topointer(L, s.objects) : NULL;
+    lua_watch_tables(s.facts.has_tables ? lua_topointer(L, s.objects) : NULL);
     lua_settop(L, record);
     set_record(L, e->run->library);
 }
@@ -190,7 +190,7 @@ bool lua_use_kept_library(struct script_engine *e)
         lua_rawgeti(L, record, RECORD_FUNCTIONS);
         lua_setfield(L, LUA_REGISTRYINDEX, FUNCTIONS);
         lua_rawgeti(L, record, RECORD_OBJECTS);
-        e->kept_objects = facts->has_tables ? lua_topointer(L, -1) : NULL;
+        lua_watch_tables(facts->has_tables ? lua_topointer(L, -1) : NULL);
         e->run->instructions = facts->spent;
     }
     lua_settop(L, record - 1);
@@ -199,7 +199,7 @@ bool lua_use_kept_library(struct script_engine *e)
 
 void lua_leave_library(struct script_engine *e)
 {
-    e->kept_objects = NULL;
+    lua_watch_tables(NULL);
     if (!e->kept_has_changed)
         return;
     e->kept_has_changed = false;

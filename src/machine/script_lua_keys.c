@@ -33,6 +33,8 @@ int __wrap_luaH_next(lua_State *L, const void *table, struct value *key);
  * deleted from it, so it grows by its count alone. Not in the engine: luaH_get() has no state. */
 static _Thread_local const void *numbered;
 
+static _Thread_local const void *watched; /* lua_watch_tables() */
+
 static bool is_object(const struct value *key)
 {
     return key->type > LUA_TSTRING;
@@ -71,18 +73,26 @@ const struct value *__wrap_luaH_get(const void *table, const struct value *key)
     return __real_luaH_get(table, stand_in(key));
 }
 
-struct value *__wrap_luaH_set(lua_State *L, const void *table, const struct value *key)
+/* Not inlined: the common case then needs no frame. */
+__attribute__((noinline)) static struct value *set_with_care(lua_State *L, const void *table,
+                                                             const struct value *key)
 {
     struct script_engine *e = engine_of(L);
-    lua_note_change(e, table);
+    lua_note_change(L, table);
     if (is_object(key) && e->numbers_keys && stand_in(key) == key)
         number(e, L, key);
     return __real_luaH_set(L, table, stand_in(key));
 }
 
+struct value *__wrap_luaH_set(lua_State *L, const void *table, const struct value *key)
+{
+    return watched == NULL && !is_object(key) ? __real_luaH_set(L, table, key)
+                                              : set_with_care(L, table, key);
+}
+
 struct value *__wrap_luaH_setnum(lua_State *L, const void *table, int key)
 {
-    lua_note_change(engine_of(L), table);
+    lua_note_change(L, table);
     return __real_luaH_setnum(L, table, key);
 }
 
@@ -97,13 +107,18 @@ int __wrap_luaH_next(lua_State *L, const void *table, struct value *key)
     return has_more;
 }
 
-void lua_note_change(struct script_engine *e, const void *table)
+void lua_watch_tables(const void *set)
 {
-    if (e->kept_objects == NULL)
+    watched = set;
+}
+
+void lua_note_change(lua_State *L, const void *table)
+{
+    if (watched == NULL)
         return;
     const struct value key = {.pointer = table, .type = LUA_TTABLE};
-    if (__real_luaH_get(e->kept_objects, &key)->type != LUA_TNIL) {
-        e->kept_has_changed = true;
-        e->kept_objects = NULL;
+    if (__real_luaH_get(watched, &key)->type != LUA_TNIL) {
+        engine_of(L)->kept_has_changed = true;
+        watched = NULL;
     }
 }

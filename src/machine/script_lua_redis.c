@@ -48,8 +48,11 @@ static const struct bytes *take_args(lua_State *L, uint32_t *count)
     for (int i = 0; i < top; i++) {
         if (lua_type(L, i + 1) == LUA_TNUMBER) {
             char digits[40];
-            const int length = snprintf(digits, sizeof(digits), "%.17g", lua_tonumber(L, i + 1));
-            args[i] = arena_copy(&e->arena, bytes_of(digits, (size_t)length));
+            const lua_Number n = lua_tonumber(L, i + 1);
+            struct bytes text = lua_whole_text(n, digits);
+            if (text.size == 0)
+                text = bytes_of(digits, (size_t)snprintf(digits, sizeof(digits), "%.17g", n));
+            args[i] = arena_copy(&e->arena, text);
         } else if (lua_type(L, i + 1) == LUA_TSTRING) {
             args[i] = lua_bytes(L, i + 1);
         } else {

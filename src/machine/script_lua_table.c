@@ -134,13 +134,27 @@ int __wrap___sprintf_chk(char *to, int flag, size_t size, const char *format, ..
     PRINTF_LIKE(4, 5);
 static _Thread_local uint64_t number_texts;
 
+PRINTF_LIKE(3, 0) static int print(char *to, size_t size, const char *format, va_list args)
+{
+    number_texts++;
+    if (strcmp(format, LUA_NUMBER_FMT) != 0)
+        return vsnprintf(to, size, format, args);
+    char digits[INT64_DIGITS];
+    const lua_Number n = va_arg(args, lua_Number);
+    const struct bytes text = lua_whole_text(n, digits);
+    if (text.size == 0 || text.size >= size)
+        return snprintf(to, size, LUA_NUMBER_FMT, n);
+    memcpy(to, text.data, text.size);
+    to[text.size] = '\0';
+    return (int)text.size;
+}
+
 int __wrap_sprintf(char *to, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    const int size = vsnprintf(to, INT32_MAX, format, args);
+    const int size = print(to, INT32_MAX, format, args);
     va_end(args);
-    number_texts++;
     return size;
 }
 
@@ -149,9 +163,8 @@ int __wrap___sprintf_chk(char *to, int flag, size_t size, const char *format, ..
     (void)flag;
     va_list args;
     va_start(args, format);
-    const int written = vsnprintf(to, MIN(size, INT32_MAX), format, args);
+    const int written = print(to, MIN(size, INT32_MAX), format, args);
     va_end(args);
-    number_texts++;
     return written;
 }
 

@@ -701,6 +701,24 @@ static void wait_answers_in_a_script_from_level_7_on(void **state)
     world_clear(&w);
 }
 
+/* string.format() asks the C library, and powers of a negative base are MPFR's. */
+static void whole_numbers_are_printed_and_raised_as_all_others(void **state)
+{
+    (void)state;
+    static const char script[] =
+        "local function check(n) local text = ('%.14g'):format(n) "
+        "  assert(n .. '' == text and cjson.encode(n) == text, text) "
+        "  assert(redis.call('echo', n) == ('%.17g'):format(n), text) end "
+        "for y = 0, 60 do for x = 0, 40 do "
+        "  assert(x^y == math.abs((-x)^y), x .. '^' .. y) "
+        "  for _, d in ipairs({-1, 0, 0.5}) do check(x^y + d) check(-(x^y + d)) end end end "
+        "cjson.encode_number_precision(3) return cjson.encode({999, 1000, -999})";
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    assert_string_equal(apply_script(&w, script), "$16\r\n[999,1e+03,-999]\r\n");
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -721,6 +739,7 @@ int main(void)
         cmocka_unit_test(eval_by_sha_outlives_a_flush),
         cmocka_unit_test(the_table_of_scripts_has_an_end),
         cmocka_unit_test(decoders_survive_any_bytes),
+        cmocka_unit_test(whole_numbers_are_printed_and_raised_as_all_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
