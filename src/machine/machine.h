@@ -146,6 +146,8 @@ bool machine_script_only_reads(struct machine *m, const struct command *c,
                                const struct request *r);
 enum script_way machine_script_way(struct machine *m, const struct command *c,
                                    const struct request *r);
+/* Whether r runs a stored script whose text shows that it only reads; looks at all of that. */
+bool machine_script_text_reads(struct machine *m, const struct command *c, const struct request *r);
 /* Whether r runs a script or function that may call PUBLISH: no source without the word. */
 bool machine_script_may_publish(struct machine *m, const struct command *c,
                                 const struct request *r);

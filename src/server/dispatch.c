@@ -514,9 +514,10 @@ static enum dispatch dispatch_script(struct incoming *in)
     struct machine *m = shard_machine(s->shard);
     struct request request = dispatch_as_request(in, c->session.db);
     const enum script_way way = machine_script_way(m, in->command, &request);
-    if (way == SCRIPT_TRY_READ && c->writes_in_flight > 0)
+    const bool follows_writes = way == SCRIPT_TRY_READ && c->writes_in_flight > 0;
+    if (follows_writes && !machine_script_text_reads(m, in->command, &request))
         return DISPATCH_LATER; /* it must see them, and may have to follow them */
-    if (way == SCRIPT_READS) {
+    if (way == SCRIPT_READS || follows_writes) {
         request.flags |= REQUEST_READ;
         return dispatch_read(in, &request);
     }

@@ -19,6 +19,7 @@ ANYWHERE = [
     "XADD stream {n} f v", "XREAD COUNT 1 STREAMS stream 0", "XREAD STREAMS stream $", "XREADGROUP GROUP g c STREAMS stream >",
     "EVAL return(redis.call('get',KEYS[1])) 1 {k}", "EVAL_RO return(redis.call('get',KEYS[1])) 1 {k}",
     "EVAL return(redis.call('append',KEYS[1],1)) 1 {k}", "EVAL return(redis.call('publish','news',ARGV[1])) 0 {n}",
+    "EVAL return(redis.call(ARGV[1],KEYS[1])) 1 {k} get",
     "CLIENT SETNAME n{n}", "CLIENT GETNAME", "AUTH me secret",
 ]
 OUTSIDE_MULTI = [

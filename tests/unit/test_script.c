@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/prng.h"
+#include "machine/script_text.h"
 #include "machine_world.h"
 
 #define CACHE_BYTES ((size_t)8 << 20)
@@ -719,6 +720,44 @@ static void whole_numbers_are_printed_and_raised_as_all_others(void **state)
     world_clear(&w);
 }
 
+static void only_commands_that_are_spelled_out_show_a_reader(void **state)
+{
+    (void)state;
+    static const char *const readers[] = {
+        "", "return redis.call('GET', KEYS[1])", "return server.pcall (\r\n\t\"time\" )",
+        "local rcall = redis.call;\nreturn rcall('llen', 'a') or redis.error_reply('payload')",
+    };
+    static const char *const others[] = {
+        "redis.call('get', 'a') redis.call('del', 'a')", "server.pcall('publish', 'a', 'b')",
+        "redis.call('get' .. 'del', 'a')", "redis.call(ARGV[1])", "redis.call('get\\100el', 'a')",
+        "redis.call('info')", "redis.call('sort', 'a')", "redis.call('xgroup', 'destroy')",
+        "redis['call']('del', 'a')", "redis. call('del', 'a')", "local r = redis",
+        "pcall(redis.call, 'del', 'a')", "_G[ARGV[1]].call('del', 'a')", "loadstring(ARGV[1])()",
+        "load(f)()", "local c = redis.call c('del', 'a')", "local c = redis.call local d = c",
+        "local c = redis.call local d = redis.pcall d('del', 'a')",
+        "local c = redis.call 'flushall'", "local d = -- local c =\nredis.call d('del', 'a')",
+        "local c = redis.call --[[]] ('del', 'a')", "redis.call('get",
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(readers); i++)
+        if (!script_text_only_reads(bytes_from_string(readers[i])))
+            fail_msg("not taken for a reader: %s", readers[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++)
+        if (script_text_only_reads(bytes_from_string(others[i])))
+            fail_msg("taken for a reader: %s", others[i]);
+
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    const struct request r = words(&w, "EVAL return 0");
+    const struct request by_sha = words(&w, "EVALSHA 63143b6f8007b98c53ca2149822777b3566f9241 0");
+    for (int is_stored = 0; is_stored <= 1; is_stored++) {
+        assert_int_equal(machine_script_text_reads(w.m, command_by_name(r.args[0]), &r), is_stored);
+        assert_int_equal(machine_script_text_reads(w.m, command_by_name(by_sha.args[0]), &by_sha),
+                         is_stored);
+        apply_request_of(&w, &r);
+    }
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -740,6 +779,7 @@ int main(void)
         cmocka_unit_test(the_table_of_scripts_has_an_end),
         cmocka_unit_test(decoders_survive_any_bytes),
         cmocka_unit_test(whole_numbers_are_printed_and_raised_as_all_others),
+        cmocka_unit_test(only_commands_that_are_spelled_out_show_a_reader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
