@@ -122,12 +122,29 @@ static bool reply_kept_count(struct exec *x, bool *replied)
     return true;
 }
 
+static void reply_count_of_one(struct exec *x)
+{
+    struct object o;
+    struct bytes value;
+    int64_t count = 0;
+    if (!open_hll(x, 1, &o, &value)) /* a second time: scripts of all versions pay for both */
+        return;
+    if (value.size == 0 || hll_count(value, &count))
+        reply_int64(x, count);
+    else
+        reply_corrupt(x);
+    object_close(&o);
+}
+
 /* PFCOUNT key ... -> about how many different elements all of them were given */
 static void pfcount(struct exec *x)
 {
     bool replied = false, any_dense;
-    if (x->arg_count == 2 && (!reply_kept_count(x, &replied) || replied))
+    if (x->arg_count == 2) {
+        if (reply_kept_count(x, &replied) && !replied)
+            reply_count_of_one(x);
         return;
+    }
     uint8_t registers[HLL_REGISTERS] = {0};
     if (merge_keys(x, registers, &any_dense))
         reply_int64(x, hll_estimate(registers));

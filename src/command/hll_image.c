@@ -123,7 +123,7 @@ static enum hll_result dense_raise(struct hll *h, uint32_t index, uint8_t value)
 
 /* --- sparse runs ------------------------------------------------------------------------------ */
 
-bool hll_next_run(struct bytes value, size_t *offset, struct hll_run *run, bool *corrupt)
+static inline bool next_run(struct bytes value, size_t *offset, struct hll_run *run, bool *corrupt)
 {
     const size_t at = MAX(*offset, (size_t)HLL_HEADER_SIZE);
     *corrupt = false;
@@ -145,6 +145,11 @@ bool hll_next_run(struct bytes value, size_t *offset, struct hll_run *run, bool 
     }
     *offset = at + run->size;
     return true;
+}
+
+bool hll_next_run(struct bytes value, size_t *offset, struct hll_run *run, bool *corrupt)
+{
+    return next_run(value, offset, run, corrupt);
 }
 
 static uint8_t *write_zeros(uint8_t *to, uint32_t count)
@@ -190,11 +195,11 @@ static void merge_runs(struct hll *h, size_t offset)
         struct hll_run a, b;
         bool corrupt;
         size_t next = offset;
-        if (!hll_next_run(buf_bytes(&h->image), &next, &a, &corrupt))
+        if (!next_run(buf_bytes(&h->image), &next, &a, &corrupt))
             return;
         const size_t behind = next;
         const bool joins = a.value > 0 &&
-                           hll_next_run(buf_bytes(&h->image), &next, &b, &corrupt) &&
+                           next_run(buf_bytes(&h->image), &next, &b, &corrupt) &&
                            a.value == b.value && a.count + b.count <= VALUE_RUN_MAX;
         if (joins) {
             uint8_t joined[1];
@@ -206,19 +211,22 @@ static void merge_runs(struct hll *h, size_t offset)
     }
 }
 
-/* The run that covers index, the registers before it, and where the run before begins. */
-static bool find_run(struct bytes image, uint32_t index, struct hll_run *run, uint32_t *before,
-                     size_t *previous)
+/* The run that covers index, and the registers before it. h->near becomes the run before, or the
+ * first: no change of this one moves that. */
+static bool find_run(struct hll *h, uint32_t index, struct hll_run *run, uint32_t *before)
 {
-    size_t offset = 0;
+    const struct bytes image = buf_bytes(&h->image);
+    size_t offset = h->near.offset;
     bool corrupt;
-    *before = 0;
-    *previous = HLL_HEADER_SIZE;
-    while (hll_next_run(image, &offset, run, &corrupt)) {
+    if (!next_run(image, &offset, run, &corrupt) || index < h->near.index + run->count)
+        h->near = (struct hll_place){HLL_HEADER_SIZE, 0};
+    offset = h->near.offset;
+    *before = h->near.index;
+    while (next_run(image, &offset, run, &corrupt)) {
         if (index < *before + run->count)
             return true;
+        h->near = (struct hll_place){run->offset, *before};
         *before += run->count;
-        *previous = run->offset;
     }
     return false;
 }
@@ -227,8 +235,7 @@ static enum hll_result sparse_raise(struct hll *h, uint32_t index, uint8_t value
 {
     struct hll_run run;
     uint32_t before;
-    size_t previous;
-    if (!find_run(buf_bytes(&h->image), index, &run, &before, &previous))
+    if (!find_run(h, index, &run, &before))
         return HLL_CORRUPT;
     if (run.value >= value)
         return HLL_SAME;
@@ -245,7 +252,7 @@ static enum hll_result sparse_raise(struct hll *h, uint32_t index, uint8_t value
         return dense_raise(h, index, value);
     }
     splice(h, run.offset, run.size, bytes_of(runs, size));
-    merge_runs(h, previous);
+    merge_runs(h, h->near.offset);
     return HLL_CHANGED;
 }
 
@@ -318,7 +325,7 @@ bool hll_merge(struct bytes value, uint8_t registers[static HLL_REGISTERS])
     size_t offset = 0;
     struct hll_run run;
     bool corrupt;
-    while (hll_next_run(value, &offset, &run, &corrupt)) {
+    while (next_run(value, &offset, &run, &corrupt)) {
         if (run.count > HLL_REGISTERS - index)
             return false;
         if (run.value == 0) {
@@ -377,12 +384,10 @@ static void count_values(const uint8_t registers[static HLL_REGISTERS], uint32_t
         counts[value] = parts[0][value] + parts[1][value] + parts[2][value] + parts[3][value];
 }
 
-int64_t hll_estimate(const uint8_t registers[static HLL_REGISTERS])
+static int64_t estimate_of(const uint32_t histogram[static 64])
 {
     static const double alpha = 0.721347520444481703680; /* 1 / (2 ln 2) */
     const double m = HLL_REGISTERS;
-    uint32_t histogram[64] = {0};
-    count_values(registers, histogram);
     if (histogram[0] == HLL_REGISTERS)
         return 0;
     double z = m * tau((m - histogram[RANK_BITS + 1]) / m);
@@ -393,4 +398,31 @@ int64_t hll_estimate(const uint8_t registers[static HLL_REGISTERS])
     if (!(estimate < 0x1p63)) /* no hashes give that; Redis on amd64 shows it as this number */
         return INT64_MIN;
     return llround(estimate);
+}
+
+int64_t hll_estimate(const uint8_t registers[static HLL_REGISTERS])
+{
+    uint32_t histogram[64];
+    count_values(registers, histogram);
+    return estimate_of(histogram);
+}
+
+bool hll_count(struct bytes value, int64_t *count)
+{
+    if (hll_encoding_of(value) == HLL_DENSE) {
+        uint8_t registers[HLL_REGISTERS] = {0};
+        merge_dense(value.data, registers);
+        *count = hll_estimate(registers);
+        return true;
+    }
+    uint32_t histogram[64] = {0}, all = 0;
+    size_t offset = 0;
+    struct hll_run run;
+    bool corrupt;
+    for (; next_run(value, &offset, &run, &corrupt) && all <= HLL_REGISTERS; all += run.count)
+        histogram[run.value] += run.count;
+    if (corrupt || all != HLL_REGISTERS)
+        return false;
+    *count = estimate_of(histogram);
+    return true;
 }

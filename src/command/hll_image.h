@@ -30,6 +30,10 @@ struct hll {
     size_t first, last;        /* registers' bytes that changed; first > last: none */
     bool became_stale;         /* the header's last byte changed */
     bool rewritten;            /* any bytes may have changed, and the size */
+    struct hll_place {
+        size_t offset;         /* of a run */
+        uint32_t index;        /* of its first register */
+    } near;                    /* the run before the last one found: rising indexes go on there */
 };
 
 /* Whether value has the header of one, and a dense one its size. */
@@ -58,6 +62,8 @@ void hll_make_stale(struct hll *h);
 /* registers[i] = max(registers[i], value's). False: corrupt. */
 bool hll_merge(struct bytes value, uint8_t registers[static HLL_REGISTERS]);
 int64_t hll_estimate(const uint8_t registers[static HLL_REGISTERS]);
+/* The estimate of one alone. False: corrupt. */
+bool hll_count(struct bytes value, int64_t *count);
 
 /* One run of a sparse one. *offset: 0 for the first, moves behind it; false at the end, and with
  * *corrupt where a run is cut off. */

@@ -2,11 +2,14 @@
  * (SET and RESTORE let anybody write them):
  *   - no function reads or writes beyond them (ASan looks), and each ends;
  *   - adding to what is whole is never corrupt, keeps it whole and no shorter than an empty one;
- *   - what is whole has the same registers sparse and dense; a register never falls. */
+ *   - what is whole has the same registers sparse and dense; a register never falls;
+ *   - its count is that of its registers, and changes give the same bytes together as one by one. */
 
 #include "fuzz.h"
 
 #include "base/panic.h"
+#include "base/prng.h"
+#include "base/xxh3.h"
 #include "command/hll_image.h"
 
 const char fuzz_corpus[] = "hll";
@@ -34,6 +37,27 @@ static bool add_some(struct hll *h, const uint8_t *data, size_t size)
     return true;
 }
 
+/* Neighbours in any order, with few values: runs split and join. */
+static void raise_together_and_apart(struct bytes input)
+{
+    struct hll together, apart;
+    hll_init(&together, input, HLL_IMAGE_MAX);
+    hll_init(&apart, input, HLL_IMAGE_MAX);
+    struct prng p;
+    prng_seed(&p, xxh3(input));
+    for (int i = 0; i < 12; i++) {
+        const uint32_t index = (uint32_t)prng_below(&p, 10);
+        const uint8_t value = (uint8_t)(1 + prng_below(&p, 2));
+        apart.near = (struct hll_place){0};
+        const enum hll_result result = hll_raise(&together, index, value);
+        const enum hll_result other = hll_raise(&apart, index, value);
+        CHECK(result == other);
+    }
+    CHECK(bytes_equal(buf_bytes(&together.image), buf_bytes(&apart.image)));
+    hll_clear(&together);
+    hll_clear(&apart);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct bytes input = bytes_of(data, size);
@@ -41,8 +65,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     uint8_t before[HLL_REGISTERS] = {0}, after[HLL_REGISTERS] = {0}, dense[HLL_REGISTERS] = {0};
     const bool was_whole = hll_merge(input, before);
-    if (was_whole)
-        hll_estimate(before);
+    int64_t count;
+    const bool is_counted = hll_count(input, &count);
+    CHECK(is_counted == was_whole);
+    CHECK(!was_whole || count == hll_estimate(before));
+    raise_together_and_apart(input);
 
     struct hll h;
     hll_init(&h, input, data[size - 1] % 2 == 0 ? 3000 : size + 4);
