@@ -251,6 +251,17 @@ static uint32_t list_ids(struct exec *x, struct stream *s, const struct stream_n
     return count;
 }
 
+static bool is_delivered_to_all(struct stream *s, const struct groups *all, struct stream_id id)
+{
+    for (uint32_t i = 0; i < all->count; i++) {
+        struct stream_group g;
+        get_group(s, all->names[i], &g);
+        if (stream_id_compare(g.last, id) < 0)
+            return false;
+    }
+    return true;
+}
+
 uint64_t stream_trim_refs(struct exec *x, struct stream *s, const struct stream_trim *t,
                           enum stream_refs refs)
 {
@@ -262,6 +273,9 @@ uint64_t stream_trim_refs(struct exec *x, struct stream *s, const struct stream_
     for (bool is_first = true; next_node(s, from, is_first, &n); is_first = false) {
         const bool is_whole = stream_trim_takes_node(s, t, &n);
         if (t->limit > 0 && deleted + n.count > t->limit)
+            break;
+        if (refs == REFS_ACKED && x->level >= STREAM_LEVEL_BACKLOG &&
+            !is_delivered_to_all(s, &all, stream_id_max(n.first, s->first)))
             break;
         struct stream_id *ids;
         const uint32_t count = list_ids(x, s, &n, &ids);

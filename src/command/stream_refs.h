@@ -7,6 +7,7 @@
 #include "command/stream.h"
 
 #define STREAM_LEVEL_REFS 5 /* feature level from which on XADD and XTRIM have the option */
+#define STREAM_LEVEL_BACKLOG 15 /* and ACKED stops at undelivered entries: a script pays less */
 
 enum stream_refs {
     REFS_UNSAID, /* as REFS_KEPT */

@@ -129,12 +129,31 @@ static void an_entry_is_offered_to_no_more_than_can_have_it(void **state)
     world_clear(&w);
 }
 
+static void trimming_what_is_acknowledged_does_not_walk_the_backlog(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, FEATURE_LEVEL_MAX);
+    for (int i = 0; i < 1000; i++)
+        run(&w, "XADD s 1-* f v");
+    run(&w, "XGROUP CREATE s ahead $");
+    run(&w, "XGROUP CREATE s behind 1-200"); /* the first entry of a node */
+    assert_string_equal(run(&w, "XTRIM s MAXLEN 10 ACKED"), ":201\r\n");
+    rows_passed = 0;
+    assert_string_equal(run(&w, "XADD s ACKED MAXLEN 10 2-0 f v"), "$3\r\n2-0\r\n");
+    assert_in_range(rows_passed, 0, 20);
+    assert_string_equal(run(&w, "XLEN s"), ":800\r\n");
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_library_costs_its_own_functions),
         cmocka_unit_test(refused_libraries_leave_no_function_behind),
         cmocka_unit_test(an_entry_is_offered_to_no_more_than_can_have_it),
+        cmocka_unit_test(trimming_what_is_acknowledged_does_not_walk_the_backlog),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
