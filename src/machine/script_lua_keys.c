@@ -29,10 +29,9 @@ struct value *__wrap_luaH_setnum(lua_State *L, const void *table, int key);
 int __real_luaH_next(lua_State *L, const void *table, struct value *key);
 int __wrap_luaH_next(lua_State *L, const void *table, struct value *key);
 
-/* A table of the run: object -> stand-in, and its ordinal -> object; NULL: none yet. Nothing is
- * deleted from it, so it grows by its count alone. Not in the engine: luaH_get() has no state. */
-static _Thread_local const void *numbered;
-
+/* Tables of the run: object -> stand-in (NULL: none yet), and ordinal -> object. Nothing is deleted
+ * from them, so they grow by their count alone. Not in the engine: luaH_get() has no state. */
+static _Thread_local const void *numbered, *objects;
 static _Thread_local const void *watched; /* lua_watch_tables() */
 
 static bool is_object(const struct value *key)
@@ -55,11 +54,14 @@ static void number(struct script_engine *e, lua_State *L, const struct value *ob
     if (numbered == NULL) {
         lua_newtable(e->lua); /* on that stack until the run ends */
         numbered = lua_topointer(e->lua, -1);
+        lua_newtable(e->lua);
+        objects = lua_topointer(e->lua, -1);
     }
-    const int ordinal = ++e->numbered_keys;
-    *__real_luaH_setnum(L, numbered, ordinal) = *object;
+    const int ordinal = e->numbered_keys + 1;
+    *__real_luaH_setnum(L, objects, ordinal) = *object;
     *__real_luaH_set(L, numbered, object) =
         (struct value){.ordinal = (uintptr_t)ordinal, .type = LUA_TLIGHTUSERDATA};
+    e->numbered_keys = ordinal;
 }
 
 void lua_forget_keys(struct script_engine *e)
@@ -103,7 +105,7 @@ int __wrap_luaH_next(lua_State *L, const void *table, struct value *key)
     *key = *stand_in(key);
     const int has_more = __real_luaH_next(L, table, key);
     if (key->type == LUA_TLIGHTUSERDATA && key->ordinal > 0)
-        *key = *luaH_getnum(numbered, (int)key->ordinal);
+        *key = *luaH_getnum(objects, (int)key->ordinal);
     return has_more;
 }
 

@@ -3,7 +3,7 @@
  *   - no function reads or writes beyond them (ASan looks), and each ends;
  *   - adding to what is whole is never corrupt, keeps it whole and no shorter than an empty one;
  *   - what is whole has the same registers sparse and dense; a register never falls;
- *   - its count is that of its registers, and changes give the same bytes together as one by one. */
+ *   - its count is that of its registers; changes give the same bytes together as one by one. */
 
 #include "fuzz.h"
 

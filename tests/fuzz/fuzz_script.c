@@ -181,7 +181,8 @@ static void call_in(struct world *w, struct bytes source, const struct bytes tex
     const struct request r = {.kind = REQ_COMMAND, .args = args, .arg_count = ARRAY_COUNT(args)};
     if (try_first) {
         struct reply reply = {.out = &w->replies, .protocol = 2};
-        machine_read(w->m, &(struct read_run){.request = &r, .judge_by_log = true, .reply = &reply});
+        struct read_run read = {.request = &r, .judge_by_log = true, .reply = &reply};
+        machine_read(w->m, &read);
         buf_reset(&w->replies);
     }
     args[2] = BYTES("0");
