@@ -272,6 +272,26 @@ static void during_an_install_log_and_state_stand_still(void **state)
     ends_well(n);
 }
 
+/* A node that has lost its state may get just the snapshot that its log begins behind. It has
+ * acknowledged those entries. */
+static void a_snapshot_that_ends_where_the_log_begins_leaves_the_log(void **state)
+{
+    (void)state;
+    struct net *n = net_of_three(47);
+    assert_true(net_run_until(n, 10 * SECOND, net_is_settled, NULL));
+    struct consensus *c = net_consensus(n, a_follower(n));
+    struct raft_status at;
+    raft_status(c->raft, &at);
+    assert_true(at.last_index >= at.first_index);
+    net_stall(n, a_follower(n), true);
+    c->receive.step = RECEIVE_CUT;
+    c->receive.index = at.first_index - 1;
+    snapshot_receive_turn(c);
+    assert_int_equal(c->receive.step, RECEIVE_CUTTING);
+    assert_true(c->receive.keeps_log);
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +302,7 @@ int main(void)
         cmocka_unit_test(an_answer_to_a_former_life_does_not_count),
         cmocka_unit_test(one_voter_heals_at_a_time_whatever_learners_do),
         cmocka_unit_test(during_an_install_log_and_state_stand_still),
+        cmocka_unit_test(a_snapshot_that_ends_where_the_log_begins_leaves_the_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
