@@ -137,17 +137,16 @@ void machine_readers_serve(struct machine *m);
 /* Where a script (CMD_TRY_READ) goes first; only a guess, made from what this node has applied and
  * seen: wrong, it costs a round trip. */
 enum script_way {
-    SCRIPT_READS,    /* stored, and declared to: a read like any other (REQUEST_READ) */
+    SCRIPT_READS,    /* stored, and cannot write: a read like any other (REQUEST_READ) */
     SCRIPT_TRY_READ, /* as a read without REQUEST_READ: READ_WANTS_LOG may come of it */
     SCRIPT_TO_LOG,
 };
 /* Whether the script or function of r is there and says itself that it writes nothing. */
 bool machine_script_only_reads(struct machine *m, const struct command *c,
                                const struct request *r);
+/* follows_writes: SCRIPT_TRY_READ would have to wait, so its whole text is worth a look. */
 enum script_way machine_script_way(struct machine *m, const struct command *c,
-                                   const struct request *r);
-/* Whether r runs a stored script whose text shows that it only reads; looks at all of that. */
-bool machine_script_text_reads(struct machine *m, const struct command *c, const struct request *r);
+                                   const struct request *r, bool follows_writes);
 /* Whether r runs a script or function that may call PUBLISH: no source without the word. */
 bool machine_script_may_publish(struct machine *m, const struct command *c,
                                 const struct request *r);

@@ -20,6 +20,7 @@
 #include "keyspace/keyspace.h"
 #include "machine/function_index.h"
 #include "machine/machine_internal.h"
+#include "machine/script_text.h"
 #include "machine/verify_rows.h"
 
 #define LIBRARIES_MAX 10000
@@ -202,17 +203,6 @@ static void drop_library(struct machine *m, struct exec *x, struct bytes name, s
 
 /* --- the "#!" line of a library --------------------------------------------------------------- */
 
-static bool is_name(struct bytes name)
-{
-    for (size_t i = 0; i < name.size; i++) {
-        const uint8_t c = bytes_data(name)[i];
-        if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-              c == '_'))
-            return false;
-    }
-    return name.size > 0 && name.size <= LIBRARY_NAME_MAX;
-}
-
 static bool say(struct buf *error, const char *before, struct bytes word, const char *after)
 {
     buf_append_string(error, before);
@@ -265,7 +255,7 @@ static bool parse_head(struct bytes source, struct bytes *name, struct buf *erro
     }
     if (!given)
         return say(error, "ERR Library name was not given", BYTES_NONE, "");
-    if (!is_name(*name))
+    if (!script_text_is_name(*name) || name->size > LIBRARY_NAME_MAX)
         return say(error, "ERR Library names can only contain letters, numbers, or underscores(_) "
                           "and must be at least one character long", BYTES_NONE, "");
     if (!bytes_equal_nocase(engine, BYTES("lua")))

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "command/acl_user.h"
 #include "keyspace/keyspace.h"
+#include "machine/script_text.h"
 
 #define VERSION_TEXT "7.0.15"
 #define VERSION_NUMBER 0x0007000f
@@ -269,17 +270,6 @@ static int redis_acl_check_cmd(lua_State *L)
 
 /* --- functions -------------------------------------------------------------------------------- */
 
-static bool is_name(struct bytes name)
-{
-    for (size_t i = 0; i < name.size; i++) {
-        const uint8_t c = bytes_data(name)[i];
-        if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-              c == '_'))
-            return false;
-    }
-    return name.size > 0;
-}
-
 /* flags = {'no-writes', ...} on top. */
 static uint32_t take_flags(lua_State *L)
 {
@@ -364,7 +354,7 @@ static int redis_register_function(lua_State *L)
         lua_pushvalue(L, 1);
     }
     f.name = lua_bytes(L, 3);
-    if (!is_name(f.name))
+    if (!script_text_is_name(f.name))
         return raise_text(L, "Library names can only contain letters, numbers, or underscores(_) "
                              "and must be at least one character long");
     if (f.name.size > FUNCTION_NAME_MAX)

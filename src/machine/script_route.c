@@ -44,7 +44,7 @@ bool machine_script_only_reads(struct machine *m, const struct command *c, const
 }
 
 enum script_way machine_script_way(struct machine *m, const struct command *c,
-                                   const struct request *r)
+                                   const struct request *r, bool follows_writes)
 {
     uint8_t sha[SHA1_SIZE];
     char hex[SHA1_HEX_SIZE + 1];
@@ -68,17 +68,11 @@ enum script_way machine_script_way(struct machine *m, const struct command *c,
     sha1_print(sha, hex);
     const uint64_t hint = has_source && !stored ? script_hint_of_shape(r->args[1])
                                                 : script_hint_of_name(bytes_of(hex, SHA1_HEX_SIZE));
-    return !is_ro && script_has_written(m, hint) ? SCRIPT_TO_LOG : SCRIPT_TRY_READ;
-}
-
-bool machine_script_text_reads(struct machine *m, const struct command *c, const struct request *r)
-{
-    uint8_t sha[SHA1_SIZE];
-    if (script_brings_source(c))
-        return script_text_only_reads(r->args[1]) && !machine_script_is_new(m, r);
-    return strcmp(c->name, "evalsha") == 0 && sha1_parse(r->args[1], sha) &&
-           script_is_stored(m->keyspace, sha) &&
-           script_text_only_reads(script_source(m->keyspace, sha));
+    if (!is_ro && script_has_written(m, hint))
+        return SCRIPT_TO_LOG;
+    if (stored && follows_writes && script_text_only_reads(script_source(m->keyspace, sha)))
+        return SCRIPT_READS;
+    return SCRIPT_TRY_READ;
 }
 
 static bool mentions_publish(struct bytes text)

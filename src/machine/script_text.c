@@ -20,6 +20,11 @@ static struct bytes take_word(struct bytes *rest)
     return word;
 }
 
+bool script_text_is_name(struct bytes text)
+{
+    return take_word(&text).size > 0 && text.size == 0;
+}
+
 static bool take(struct bytes *rest, char c)
 {
     const bool is_there = rest->size > 0 && *bytes_data(*rest) == (uint8_t)c;

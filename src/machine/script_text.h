@@ -5,6 +5,9 @@
 
 #include "base/bytes.h"
 
+/* One or more letters, digits and underscores. */
+bool script_text_is_name(struct bytes text);
+
 /* true: it can run only commands that it spells out, and all of them read. false: not known. */
 bool script_text_only_reads(struct bytes source);
 

@@ -513,11 +513,11 @@ static enum dispatch dispatch_script(struct incoming *in)
     struct server *s = c->server;
     struct machine *m = shard_machine(s->shard);
     struct request request = dispatch_as_request(in, c->session.db);
-    const enum script_way way = machine_script_way(m, in->command, &request);
-    const bool follows_writes = way == SCRIPT_TRY_READ && c->writes_in_flight > 0;
-    if (follows_writes && !machine_script_text_reads(m, in->command, &request))
+    const enum script_way way =
+        machine_script_way(m, in->command, &request, c->writes_in_flight > 0);
+    if (way == SCRIPT_TRY_READ && c->writes_in_flight > 0)
         return DISPATCH_LATER; /* it must see them, and may have to follow them */
-    if (way == SCRIPT_READS || follows_writes) {
+    if (way == SCRIPT_READS) {
         request.flags |= REQUEST_READ;
         return dispatch_read(in, &request);
     }

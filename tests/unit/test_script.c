@@ -527,18 +527,18 @@ static void a_read_moves_to_the_log_at_its_first_write(void **state)
     const char *const words[] = {"EVAL", write, "0"};
     const struct request r = request_of(&w, words, 3);
     const struct command *eval = command_by_name(BYTES("eval"));
-    assert_int_equal(machine_script_way(w.m, eval, &r), SCRIPT_TO_LOG); /* it was seen */
+    assert_int_equal(machine_script_way(w.m, eval, &r, false), SCRIPT_TO_LOG); /* it was seen */
     const char *const alike[] = {
         "EVAL", "pcall(function() redis.call('set', 'abc', 17) end) return 2", "0"};
     const struct request same_shape = request_of(&w, alike, 3);
-    assert_int_equal(machine_script_way(w.m, eval, &same_shape), SCRIPT_TO_LOG);
+    assert_int_equal(machine_script_way(w.m, eval, &same_shape, false), SCRIPT_TO_LOG);
     const char *const reads[] = {
         "EVAL", "pcall(function() redis.call('get', 'x', 1) end) return 1", "0"};
     const struct request other_command = request_of(&w, reads, 3);
-    assert_int_equal(machine_script_way(w.m, eval, &other_command), SCRIPT_TRY_READ);
+    assert_int_equal(machine_script_way(w.m, eval, &other_command, false), SCRIPT_TRY_READ);
     const char *const other[] = {"EVAL", "return 7", "0"};
     const struct request unknown = request_of(&w, other, 3);
-    assert_int_equal(machine_script_way(w.m, eval, &unknown), SCRIPT_TRY_READ);
+    assert_int_equal(machine_script_way(w.m, eval, &unknown, false), SCRIPT_TRY_READ);
     buf_reset(&out);
     assert_int_equal(try_read_of(&w, &unknown, true, &out), READ_WANTS_SOURCE);
     assert_string_equal((char *)buf_data(&out), "");
@@ -750,9 +750,10 @@ static void only_commands_that_are_spelled_out_show_a_reader(void **state)
     const struct request r = words(&w, "EVAL return 0");
     const struct request by_sha = words(&w, "EVALSHA 63143b6f8007b98c53ca2149822777b3566f9241 0");
     for (int is_stored = 0; is_stored <= 1; is_stored++) {
-        assert_int_equal(machine_script_text_reads(w.m, command_by_name(r.args[0]), &r), is_stored);
-        assert_int_equal(machine_script_text_reads(w.m, command_by_name(by_sha.args[0]), &by_sha),
-                         is_stored);
+        const enum script_way way = is_stored ? SCRIPT_READS : SCRIPT_TRY_READ;
+        assert_int_equal(machine_script_way(w.m, command_by_name(r.args[0]), &r, true), way);
+        assert_int_equal(machine_script_way(w.m, command_by_name(by_sha.args[0]), &by_sha, true),
+                         way);
         apply_request_of(&w, &r);
     }
     world_clear(&w);
