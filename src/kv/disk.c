@@ -2,6 +2,7 @@
 
 #include "kv/disk.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -91,6 +92,20 @@ enum status disk_resolve(struct disk *d, const char *path, char to[static DISK_P
 enum status disk_space(struct disk *d, const char *path, uint64_t *free_bytes, struct error *e)
 {
     return d->ops->space(d, path, free_bytes, e);
+}
+
+bool disk_claim(struct disk *d, uint64_t bytes, uint64_t room)
+{
+    uint64_t others = atomic_load(&d->claimed_bytes);
+    while (others + bytes <= room)
+        if (atomic_compare_exchange_weak(&d->claimed_bytes, &others, others + bytes))
+            return true;
+    return false;
+}
+
+void disk_release(struct disk *d, uint64_t bytes)
+{
+    atomic_fetch_sub(&d->claimed_bytes, bytes);
 }
 
 enum status disk_mark_open(struct disk *d, const char *path, struct disk_mark **mark,

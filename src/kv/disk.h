@@ -15,6 +15,7 @@
 struct disk_ops; /* kv_backend.h */
 struct disk {
     const struct disk_ops *ops;
+    _Atomic uint64_t claimed_bytes;
 };
 
 /* The real one: POSIX files, RocksDB databases. Safe from any thread; never freed. */
@@ -77,6 +78,12 @@ enum status disk_resolve(struct disk *d, const char *path, char to[static DISK_P
 /* Bytes that may still be written under path. */
 enum status disk_space(struct disk *d, const char *path, uint64_t *free_bytes,
                        struct error *e) MUST_CHECK;
+
+/* Threads that write much to a node's directory claim the bytes first, so that no two count on the
+ * same free space. false, and nothing is claimed: with the others' claims they are more than room.
+ * A claim counts whole until it is released, though a part may be written already. */
+bool disk_claim(struct disk *d, uint64_t bytes, uint64_t room) MUST_CHECK;
+void disk_release(struct disk *d, uint64_t bytes);
 
 /* A mark: one number in an 8-byte file. It outlives the process at once, and may be older than what
  * was set when the machine loses its power, or the disk is full. 0 in a new file. */

@@ -371,6 +371,6 @@ struct disk *disk_real(void)
         .mark_open = real_mark_open,
         .mark_close = real_mark_close,
     };
-    static struct disk disk = {&ops};
+    static struct disk disk = {.ops = &ops};
     return &disk;
 }

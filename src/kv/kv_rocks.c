@@ -435,12 +435,12 @@ static enum status drop_range(struct kv_rocks *k, struct kv_range range, uint64_
     const uint64_t written = stays + rocks_property(k, "rocksdb.cur-size-all-mem-tables");
     if (status != STATUS_OK || !is_worthwhile(k, files - MIN(files, stays), written, thoroughly))
         return status;
-    if (written > room)
-        status = fail(e, STATUS_NO_SPACE, "%" PRIu64 " bytes stay and would be written anew, there"
-                      " is room for %" PRIu64, written, room);
-    if (status == STATUS_OK)
-        rocksdb_compact_range(k->db, NULL, 0, NULL, 0);
-    return status;
+    if (!disk_claim(k->disk, written, room))
+        return fail(e, STATUS_NO_SPACE, "%" PRIu64 " bytes stay and would be written anew, there"
+                    " is room for %" PRIu64 " of all writers", written, room);
+    rocksdb_compact_range(k->db, NULL, 0, NULL, 0);
+    disk_release(k->disk, written);
+    return STATUS_OK;
 }
 
 static enum status rocks_drop_range(struct kv *kv, struct kv_range range, uint64_t room,

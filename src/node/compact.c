@@ -32,7 +32,6 @@
 
 #include "base/log.h"
 #include "base/panic.h"
-#include "kv/disk.h"
 
 #define RECLAIM_AGAIN_US UINT64_C(1000000) /* after there was no room */
 #define PINNED_LOGS 8 /* times log-keep: so much stays for peers and the archive */
@@ -234,22 +233,12 @@ void compact_done(struct consensus *c)
 
 /* --- disk space ------------------------------------------------------------------------------- */
 
-/* Bytes that may be written meanwhile. */
-static uint64_t room_to_reclaim(const struct consensus *c)
-{
-    const uint64_t kept = c->o.disk_reserve / RESERVE_KEPT_SHARE;
-    uint64_t free_bytes;
-    struct error e;
-    if (c->o.disk_reserve == 0 || disk_space(c->o.disk, c->o.dir, &free_bytes, &e) != STATUS_OK)
-        return UINT64_MAX;
-    return free_bytes - MIN(free_bytes, kept);
-}
-
 static void reclaim_work(struct job *job)
 {
     struct compaction *k = container_of(job, struct compaction, reclaim);
     const struct consensus *c = container_of(k, struct consensus, compaction);
-    k->status = log_store_reclaim(k->log, room_to_reclaim(c), k->thoroughly, &k->error);
+    const uint64_t room = space_to_claim(c->o.disk, c->o.dir, c->o.disk_reserve);
+    k->status = log_store_reclaim(k->log, room, k->thoroughly, &k->error);
 }
 
 static void reclaim_ended(struct job *job)

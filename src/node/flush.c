@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/panic.h"
+#include "kv/disk.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
 #include "node/space.h"
@@ -71,16 +72,6 @@ static bool next_row(void *context, struct kv_row *row)
     return true;
 }
 
-/* A flush that fills the disk would take the log with it. */
-static bool has_room(struct flush *f, uint64_t free_bytes, size_t bytes)
-{
-    if (free_bytes >= bytes + f->shard->o.disk_reserve / RESERVE_KEPT_SHARE)
-        return true;
-    f->status = fail(&f->error, STATUS_NO_SPACE, "%" PRIu64 " bytes are free, the flush may take "
-                     "%zu", free_bytes, bytes);
-    return false;
-}
-
 static struct kv_stats stats_of(struct kv *kv)
 {
     struct kv_stats stats;
@@ -98,17 +89,14 @@ static void give_back(const struct flush *f, const struct kv_ingest *ingest)
                  e.text);
 }
 
-static void work(struct job *job)
+static void write_cut(struct flush *f)
 {
-    struct flush *f = container_of(job, struct flush, job);
     const struct shard_options *o = &f->shard->o;
     const uint64_t free_bytes = shrink_free_space(o, UINT64_MAX); /* the flush itself will tell */
     const size_t bytes = cache_cut_bytes(f->cut);
-    if (!has_room(f, free_bytes, bytes))
-        return;
     /* A new file may start a compaction, and that would fill the disk as well. */
     const uint64_t live_bytes = MIN(f->live_bytes, f->state_bytes + bytes);
-    if (free_bytes - bytes < shard_compaction_room(o->disk_reserve, live_bytes))
+    if (free_bytes < bytes + shard_compaction_room(o->disk_reserve, live_bytes))
         shrink_hold(f->kv, true);
     struct kv_ingest ingest = {.next = next_row, .context = f};
     ingest.ranges = cache_cut_ranges(f->cut, &ingest.range_count);
@@ -121,6 +109,24 @@ static void work(struct job *job)
     f->free_bytes = shrink_free_space(o, 0);
     if (f->status == STATUS_OK)
         f->is_released = shrink_release(o, f->kv, MIN(f->live_bytes, f->state_bytes));
+}
+
+/* A flush that fills the disk would take the log with it. */
+static void work(struct job *job)
+{
+    struct flush *f = container_of(job, struct flush, job);
+    const struct shard_options *o = &f->shard->o;
+    const uint64_t room = space_to_claim(o->disk, o->dir, o->disk_reserve);
+    const size_t bytes = cache_cut_bytes(f->cut);
+    if (o->disk_reserve == 0) {
+        write_cut(f);
+    } else if (disk_claim(o->disk, bytes, room)) {
+        write_cut(f);
+        disk_release(o->disk, bytes);
+    } else {
+        f->status = fail(&f->error, STATUS_NO_SPACE, "the flush may take %zu bytes, there is room "
+                         "for %" PRIu64 " of all writers", bytes, room);
+    }
 }
 
 /* --- in the data loop ------------------------------------------------------------------------- */

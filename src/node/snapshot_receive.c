@@ -86,14 +86,28 @@ static enum status sync_file(struct snapshot_receive *r, const struct snapshot_f
     return status;
 }
 
+static enum status write_chunks(struct snapshot_receive *r)
+{
+    struct disk *disk = r->place.disk;
+    const uint64_t room = space_to_claim(disk, state_store_incoming(r->place.store), r->reserve);
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < r->writing; i++)
+        bytes += r->queue[i].data->size;
+    if (!disk_claim(disk, bytes, room))
+        return fail(&r->error, STATUS_NO_SPACE, "it has %" PRIu64 " bytes, and the disk has filled"
+                    " while they came: make room", r->files.bytes);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; status == STATUS_OK && i < r->writing; i++)
+        status = write_chunk(r, &r->queue[i]);
+    disk_release(disk, bytes);
+    r->unsynced += bytes;
+    return status;
+}
+
 static void write_work(struct job *job)
 {
     struct snapshot_receive *r = container_of(job, struct snapshot_receive, job);
-    r->status = STATUS_OK;
-    for (uint32_t i = 0; r->status == STATUS_OK && i < r->writing; i++) {
-        r->status = write_chunk(r, &r->queue[i]);
-        r->unsynced += block_bytes(r->queue[i].data).size;
-    }
+    r->status = write_chunks(r);
     if (r->status != STATUS_OK || r->unsynced < SYNC_BYTES)
         return;
     r->unsynced = 0;

@@ -130,6 +130,15 @@ bool space_refuses(const struct consensus *c, const struct raft_message *m)
 
 /* --- looking ---------------------------------------------------------------------------------- */
 
+uint64_t space_to_claim(struct disk *d, const char *dir, uint64_t disk_reserve)
+{
+    uint64_t free_bytes;
+    struct error e;
+    if (disk_reserve == 0 || disk_space(d, dir, &free_bytes, &e) != STATUS_OK)
+        return UINT64_MAX;
+    return free_bytes - MIN(free_bytes, disk_reserve / RESERVE_KEPT_SHARE);
+}
+
 static void work(struct job *job)
 {
     struct space *space = container_of(job, struct space, job);

@@ -5,11 +5,16 @@
 
 #include "raft/raft.h"
 
-/* This part of disk-reserve stays free of flushes, and of compactions of state and log. */
+/* This part of disk-reserve stays free of flushes, snapshots, and compactions of state and log. */
 #define RESERVE_KEPT_SHARE 4
 
 struct consensus;
+struct disk;
 struct wire_raft;
+
+/* Bytes that these may claim (disk.h). Unlimited without a reserve, and where free space cannot be
+ * told: the write will tell. From any thread. */
+uint64_t space_to_claim(struct disk *d, const char *dir, uint64_t disk_reserve);
 
 void space_open(struct consensus *c);
 void space_tick(struct consensus *c);

@@ -683,7 +683,11 @@ static void space_is_given_back_only_where_there_is_room_for_what_stays(void **s
     assert_non_null(strstr(e.text, "written anew"));
     log_store_stats(store, &after);
     assert_true(after.disk_bytes > before.disk_bytes / 2);
+    assert_true(disk_claim(place.disk, 31 << 20, UINT64_MAX));
+    assert_int_equal(log_store_reclaim(store, 32 << 20, false, &e), STATUS_NO_SPACE);
+    disk_release(place.disk, 31 << 20);
     MUST(log_store_reclaim(store, 32 << 20, false, error));
+    assert_int_equal(place.disk->claimed_bytes, 0);
     log_store_stats(store, &after);
     assert_true(after.disk_bytes < before.disk_bytes * 3 / 4);
     log_store_close(store);

@@ -282,6 +282,26 @@ static void a_flush_that_somebody_waits_for_does_not_pause(void **state)
     sw_clear(&w);
 }
 
+static void a_flush_leaves_the_room_that_another_writer_has_claimed(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    const uint64_t room = 8 << 20, claimed = room - 100000;
+    kv_mem_disk_set_space(w.disk, RESERVE_BYTES / 4 + room);
+    assert_true(disk_claim(w.options.disk, claimed, room));
+    write_a_megabyte(&w);
+    shard_want_flush(w.shard);
+    pass_seconds(&w, 3);
+    assert_true(w.durable < w.applied);
+    disk_release(w.options.disk, claimed);
+    shard_want_flush(w.shard);
+    pass_seconds(&w, 3);
+    assert_int_equal(w.durable, w.applied);
+    assert_true(disk_claim(w.options.disk, room, room));
+    sw_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +314,7 @@ int main(void)
         cmocka_unit_test(a_snapshot_waits_for_a_look_at_the_compactions),
         cmocka_unit_test(a_flush_pauses_where_compactions_lack_room),
         cmocka_unit_test(a_flush_that_somebody_waits_for_does_not_pause),
+        cmocka_unit_test(a_flush_leaves_the_room_that_another_writer_has_claimed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
