@@ -93,8 +93,8 @@ static enum status open_generation(struct state_store *s, uint64_t generation, b
     return kv_open(s->disk, &options, &s->kv, e);
 }
 
-/* Removes all but CURRENT, the generation in use, and perhaps incoming. */
-static enum status sweep(struct state_store *s, bool keep_incoming, struct error *e)
+/* Removes all but CURRENT and the generation in use. */
+static enum status sweep(struct state_store *s, struct error *e)
 {
     char keep[INT64_DIGITS];
     snprintf(keep, sizeof(keep), "%" PRIu64, s->generation);
@@ -103,8 +103,7 @@ static enum status sweep(struct state_store *s, bool keep_incoming, struct error
     const char *name = (const char *)buf_data(&names);
     const char *end = name + names.size;
     for (; status == STATUS_OK && name < end; name += strlen(name) + 1) {
-        if (strcmp(name, CURRENT_NAME) == 0 || strcmp(name, keep) == 0 ||
-            (keep_incoming && strcmp(name, INCOMING_NAME) == 0))
+        if (strcmp(name, CURRENT_NAME) == 0 || strcmp(name, keep) == 0)
             continue;
         char path[DISK_PATH_MAX];
         status = disk_join(path, s->dir, name, e);
@@ -121,7 +120,7 @@ static enum status open_current(struct state_store *s, struct error *e)
     if (status == STATUS_OK)
         status = read_current(s, e);
     if (status == STATUS_OK)
-        status = sweep(s, true, e);
+        status = sweep(s, e);
     if (status != STATUS_OK)
         return status;
     if (s->generation == 0) {
@@ -201,9 +200,9 @@ enum status state_store_install(struct state_store *store, struct error *e)
     if (status == STATUS_OK)
         status = write_current(store, next, e); /* from here on it counts */
     if (status == STATUS_OK)
-        status = open_generation(store, next, false, e);
+        status = sweep(store, e); /* opening may need the room */
     if (status == STATUS_OK)
-        status = sweep(store, true, e);
+        status = open_generation(store, next, false, e);
     return status;
 }
 

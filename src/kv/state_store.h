@@ -7,8 +7,8 @@
  *   dir/state/checkpoint-7/  hard links, while a snapshot is sent
  *
  * CURRENT always points at a whole generation, or there is none and the state is empty. All else
- * but incoming is swept away by state_store_open(). One thread at a time; the struct kv may be read
- * beside it, but not across install and close. */
+ * is swept away by state_store_open(). One thread at a time; the struct kv may be read beside it,
+ * but not across install and close. */
 
 #ifndef KV_STATE_STORE_H
 #define KV_STATE_STORE_H

@@ -114,7 +114,7 @@ raft_index snapshot_send_pin(struct consensus *c, const struct raft_status *at);
 
 enum receive_step {
     RECEIVE_IDLE,
-    RECEIVE_DROP,    /* what came of a refused one is removed */
+    RECEIVE_DROP,    /* what came of one that is not installed is removed */
     RECEIVE_PREPARE, /* an empty incoming is made */
     RECEIVE_STREAM,
     RECEIVE_FINISH,  /* synced and looked at */

@@ -49,7 +49,7 @@ static void prepare_work(struct job *job)
                          r->files.bytes, free_bytes);
 }
 
-/* What came of one that was refused must not fill the disk. */
+/* What came of one that is not installed must not fill the disk. */
 static void drop_work(struct job *job)
 {
     struct snapshot_receive *r = container_of(job, struct snapshot_receive, job);
@@ -214,6 +214,13 @@ static void forget(struct snapshot_receive *r)
     snapshot_files_clear(&r->files);
 }
 
+static void discard(struct consensus *c)
+{
+    forget(&c->receive);
+    c->receive.step = RECEIVE_DROP;
+    submit(c, drop_work);
+}
+
 /* The log is sound, its state is not there (§6.4). */
 static bool is_without_state(const struct consensus *c)
 {
@@ -235,9 +242,7 @@ static void refuse(struct consensus *c)
               r->index, r->error.text);
     snprintf(r->refused, sizeof(r->refused), "%s", r->error.text);
     tell(c, ACK_REFUSED, 0);
-    drop_queue(r, r->queued);
-    r->step = RECEIVE_DROP;
-    submit(c, drop_work);
+    discard(c);
 }
 
 /* --- what the leader sends -------------------------------------------------------------------- */
@@ -354,10 +359,12 @@ static void job_results(struct consensus *c)
 {
     struct snapshot_receive *r = &c->receive;
     r->job_runs = r->job_done = false;
-    if (r->is_void || r->step == RECEIVE_DROP) { /* if that failed, the next one tries again */
+    if (r->step == RECEIVE_DROP) { /* if that failed, the next one or the next start tries again */
         forget(r);
         return;
     }
+    if (r->is_void)
+        return;
     if (r->step == RECEIVE_STREAM) {
         chunks_written(c);
         return;
@@ -408,7 +415,7 @@ static void hand_over(struct consensus *c)
     struct snapshot_receive *r = &c->receive;
     if (!is_wanted(c, r->index)) {
         tell(c, ACK_DONE, r->files.bytes);
-        forget(r);
+        discard(c);
         return;
     }
     if (c->send.step != SEND_IDLE || !backup_gives_way(c) || !rdb_save_gives_way(c))
@@ -430,7 +437,7 @@ void snapshot_receive_installed(struct consensus *c, raft_index applied, bool ok
     step_quietly(c, &(struct raft_input){.type = RAFT_APPLIED, .index = applied});
     deliver_applied(c, applied);
     tell(c, ACK_DONE, r->files.bytes);
-    forget(r);
+    discard(c);
 }
 
 /* One write, behind all others, when the log stands still: entries behind the snapshot's last one
@@ -509,7 +516,7 @@ void snapshot_receive_turn(struct consensus *c)
     if (r->job_runs)
         return;
     if (r->is_void && r->step < RECEIVE_INSTALL)
-        forget(r);
+        discard(c);
     if (r->step == RECEIVE_STREAM)
         stream(c);
     if (r->step == RECEIVE_READY)

@@ -137,7 +137,7 @@ static void an_install_replaces_the_state(enum place_kind kind)
     place_close(&place);
 }
 
-static void an_interrupted_transfer_goes_on_after_a_restart(enum place_kind kind)
+static void an_interrupted_transfer_is_swept(enum place_kind kind)
 {
     struct place place;
     place_open(&place, kind, 1);
@@ -145,8 +145,10 @@ static void an_interrupted_transfer_goes_on_after_a_restart(enum place_kind kind
     state_store_close(store);
     store = open_store(&place);
     assert_state(state_store_kv(store), "old");
-    MUST(state_store_install(store, error));
-    assert_state(state_store_kv(store), "new");
+    struct buf names = {0};
+    assert_int_equal(disk_list(place.disk, state_store_incoming(store), &names, NULL),
+                     STATUS_NOT_FOUND);
+    buf_clear(&names);
     state_store_close(store);
     place_close(&place);
 }
@@ -289,7 +291,7 @@ static void a_damaged_snapshot_is_noticed_before_it_is_installed(void **state)
 
 BOTH(a_state_outlives_its_process)
 BOTH(an_install_replaces_the_state)
-BOTH(an_interrupted_transfer_goes_on_after_a_restart)
+BOTH(an_interrupted_transfer_is_swept)
 BOTH(what_current_does_not_name_is_swept)
 BOTH(a_damaged_state_can_be_discarded)
 
@@ -298,7 +300,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ROWS(a_state_outlives_its_process),
         ROWS(an_install_replaces_the_state),
-        ROWS(an_interrupted_transfer_goes_on_after_a_restart),
+        ROWS(an_interrupted_transfer_is_swept),
         ROWS(what_current_does_not_name_is_swept),
         ROWS(a_damaged_state_can_be_discarded),
         cmocka_unit_test(an_install_is_whole_or_not_at_all),
