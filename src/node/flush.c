@@ -231,6 +231,7 @@ static void tell_durable(struct shard *s)
 void flush_open(struct shard *s)
 {
     s->flushed_us = s->now_us;
+    s->flush_retry_us = 0;
     s->warm_us = s->now_us + WARM_AFTER_US;
     s->durable_index = s->applied_index;
     s->durable_term = s->applied_term;

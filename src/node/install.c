@@ -27,6 +27,7 @@ void install_take(struct shard *s, const struct shard_mail *mail)
 static void change_state(struct shard *s)
 {
     struct error e;
+    apply_free_all(s); /* the snapshot holds what they do */
     if (state_store_install(s->o.store, &e) != STATUS_OK)
         panic("cannot install a snapshot: %s", e.text);
     cache_reset(s->cache, state_store_kv(s->o.store));
@@ -57,11 +58,18 @@ static void tell(struct shard *s)
         s->install.step = INSTALL_NONE;
 }
 
+/* Entries that wait for disk space might wait for ever: the install is what frees it. */
+static bool waits_for_entries(const struct shard *s)
+{
+    const bool lacks_room = s->flush_retry_us != 0 && cache_is_full(s->cache);
+    return s->committed_count > 0 && !(lacks_room && s->applied_index < s->install.index);
+}
+
 void install_turn(struct shard *s)
 {
     if (s->install.step == INSTALL_DUE)
         s->flush.is_awaited = true;
-    if (s->install.step == INSTALL_DUE && s->committed_count == 0 && s->flush.cut == NULL &&
+    if (s->install.step == INSTALL_DUE && !waits_for_entries(s) && s->flush.cut == NULL &&
         s->fetches.busy_count == 0 && s->rehearsals.count == 0 && s->long_count == 0 &&
         s->read_ahead.busy_count == 0 && !s->purge.is_surveying && !s->shrink.is_looking) {
         s->install.ok = s->applied_index < s->install.index;

@@ -1,12 +1,15 @@
 /* test_install.c -- the order to put a snapshot in place waits for what came before it: the data
- * half on the fake consensus of shard_world.h. The snapshot is one that came too late, so that the
+ * half on the fake consensus of shard_world.h. Most snapshots here came too late, so that the
  * answer is all that is to be seen. */
 
 #include "test.h"
 
+#include <stdio.h>
+
 #include "shard_world.h"
 
 #include "base/mailbox.h"
+#include "kv/state_store.h"
 #include "node/block.h"
 
 static void order(struct sw_world *w, uint64_t index)
@@ -82,11 +85,59 @@ static void an_install_waits_for_entries_mailed_before_it(void **state)
     sw_clear(&w);
 }
 
+/* The state becomes the snapshot in incoming; the node starts anew with none, on a full disk. */
+static void start_behind_a_snapshot(struct sw_world *w)
+{
+    struct disk *disk = kv_mem_disk(w->disk);
+    const char *path;
+    while (!shard_flush(w->shard))
+        sw_settle(w);
+    assert_int_equal(state_store_checkpoint(w->store, 1, &path, NULL), STATUS_OK);
+    assert_int_equal(disk_rename(disk, path, "node/snapshot", NULL), STATUS_OK);
+    assert_int_equal(disk_remove(disk, "node/state/CURRENT", NULL), STATUS_OK);
+    w->options.disk = disk;
+    w->options.dir = "node";
+    w->options.disk_reserve = 1 << 30;
+    kv_mem_disk_set_space(w->disk, 1 << 20);
+    sw_crash(w, KV_MEM_KILL);
+    assert_int_equal(disk_rename(disk, "node/snapshot", state_store_incoming(w->store), NULL),
+                     STATUS_OK);
+}
+
+static void an_install_does_not_wait_for_entries_that_find_no_room(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct shard_status at;
+    sw_init(&w, 64 << 10, 64);
+    sw_lead(&w);
+    for (int i = 0; i < 30; i++) {
+        char text[64];
+        snprintf(text, sizeof(text), "SETRANGE key:%d 10000 x", i);
+        sw_write(&w, NULL, text);
+        sw_settle(&w);
+    }
+    start_behind_a_snapshot(&w);
+    for (int i = 0; i < 20; i++) {
+        sw_round(&w);
+        sw_work(&w);
+    }
+    assert_true(w.applied < w.mailed);
+    order(&w, w.commit);
+    sw_turn(&w);
+    assert_true(is_answered(&w));
+    shard_status(w.shard, &at);
+    assert_int_equal(at.applied_index, w.commit);
+    assert_int_equal(at.digest, sw_replay_digest(&w));
+    sw_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_install_waits_for_a_flush_that_runs),
         cmocka_unit_test(an_install_waits_for_entries_mailed_before_it),
+        cmocka_unit_test(an_install_does_not_wait_for_entries_that_find_no_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
