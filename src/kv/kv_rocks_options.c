@@ -3,6 +3,7 @@
 #include "kv/kv_rocks_options.h"
 
 #include "base/crc32c.h"
+#include "base/panic.h"
 #include "base/thread.h"
 
 /* Of the log. What was written is never read again from there, so it leaves memory soon; a file of
@@ -92,8 +93,21 @@ size_t rocks_compactions_max(void)
     return MIN(MAX(thread_processors() / 2, 1), COMPACTIONS_MAX);
 }
 
+/* RocksDB would allocate as much for a compaction's file as all its input has, up to 70 MiB, though
+ * most of that may be dead rows. The C interface has no function for this option. */
+static void forbid_preallocation(rocksdb_options_t *o)
+{
+    char *text = NULL;
+    rocksdb_options_t *before = rocksdb_options_create_copy(o);
+    rocksdb_get_options_from_string(before, "allow_fallocate=false", o, &text);
+    rocksdb_options_destroy(before);
+    if (text != NULL)
+        panic("RocksDB refuses an option: %s", text);
+}
+
 static void set_state_options(rocksdb_options_t *o)
 {
+    forbid_preallocation(o);
     rocksdb_options_set_max_background_compactions(o, (int)rocks_compactions_max());
     /* A file overlaps at most so much of the next level: a nearly full disk has room for that. */
     rocksdb_options_set_max_compaction_bytes(o, KV_ONE_LEVEL_BYTES);

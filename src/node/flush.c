@@ -111,12 +111,22 @@ static void write_cut(struct flush *f)
         f->is_released = shrink_release(o, f->kv, MIN(f->live_bytes, f->state_bytes));
 }
 
+/* RocksDB's compactions claim nothing, and cannot be stopped. */
+static uint64_t room_beside_compactions(const struct flush *f)
+{
+    const struct shard_options *o = &f->shard->o;
+    const struct kv_stats stats = stats_of(f->kv);
+    const uint64_t room = space_to_claim(o->disk, o->dir, o->disk_reserve);
+    const uint64_t output = MIN(MIN(f->live_bytes, stats.disk_bytes), KV_TIGHT_COMPACTION_BYTES);
+    return stats.compactions_running == 0 ? room : room - MIN(room, output);
+}
+
 /* A flush that fills the disk would take the log with it. */
 static void work(struct job *job)
 {
     struct flush *f = container_of(job, struct flush, job);
     const struct shard_options *o = &f->shard->o;
-    const uint64_t room = space_to_claim(o->disk, o->dir, o->disk_reserve);
+    const uint64_t room = room_beside_compactions(f);
     const size_t bytes = cache_cut_bytes(f->cut);
     if (o->disk_reserve == 0) {
         write_cut(f);

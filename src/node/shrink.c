@@ -40,7 +40,7 @@ uint64_t shrink_free_space(const struct shard_options *o, uint64_t unknown)
     return disk_space(o->disk, o->dir, &free_bytes, &e) == STATUS_OK ? free_bytes : unknown;
 }
 
-/* RocksDB allocates a file's space before it knows how much of it is needed. */
+/* With a margin for what flushes and the log write meanwhile. */
 static uint64_t room_for(uint64_t disk_reserve, uint64_t output)
 {
     const uint64_t kept = disk_reserve / RESERVE_KEPT_SHARE;

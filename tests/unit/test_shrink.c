@@ -302,6 +302,35 @@ static void a_flush_leaves_the_room_that_another_writer_has_claimed(void **state
     sw_clear(&w);
 }
 
+static void tell_a_running_compaction(struct kv *kv, struct kv_stats *stats, struct buf *text)
+{
+    (void)kv;
+    (void)text;
+    *stats = (struct kv_stats){.disk_bytes = 10 << 20, .compactions_running = 1};
+}
+
+static void a_flush_leaves_room_for_a_compaction_that_runs(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    struct kv *kv = state_store_kv(w.store);
+    const struct kv_ops *idle = kv->ops;
+    struct kv_ops compacting = *idle;
+    compacting.stats = tell_a_running_compaction;
+    kv->ops = &compacting;
+    kv_mem_disk_set_space(w.disk, RESERVE_BYTES / 4 + 1500000);
+    write_a_megabyte(&w);
+    shard_want_flush(w.shard);
+    pass_seconds(&w, 3);
+    assert_true(w.durable < w.applied);
+    kv->ops = idle;
+    shard_want_flush(w.shard);
+    pass_seconds(&w, 3);
+    assert_int_equal(w.durable, w.applied);
+    sw_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -315,6 +344,7 @@ int main(void)
         cmocka_unit_test(a_flush_pauses_where_compactions_lack_room),
         cmocka_unit_test(a_flush_that_somebody_waits_for_does_not_pause),
         cmocka_unit_test(a_flush_leaves_the_room_that_another_writer_has_claimed),
+        cmocka_unit_test(a_flush_leaves_room_for_a_compaction_that_runs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
