@@ -113,12 +113,26 @@ static enum status begin_file(struct backup *b)
     return status == STATUS_OK ? backup_file_begin(&b->writer, name, from, &b->error) : status;
 }
 
+/* The node's own files grow while a backup is copied. Should both use one disk, the backup ends
+ * before the node takes no writes at all. */
+static enum status check_room_left(struct backup *b)
+{
+    uint64_t free_bytes;
+    const enum status status = disk_space(b->place.disk, b->writer.part, &free_bytes, &b->error);
+    if (status != STATUS_OK || free_bytes >= b->reserve - b->reserve / RESERVE_KEPT_SHARE)
+        return status;
+    return fail(&b->error, STATUS_NO_SPACE, "the disk of the backup has filled meanwhile: %" PRIu64
+                " bytes are free, less than the reserve of this node", free_bytes);
+}
+
 static void copy_work(struct job *job)
 {
     struct backup *b = of(job);
     bool done = false;
     b->status = b->is_begun ? STATUS_OK : begin_file(b);
     b->is_begun = true;
+    if (b->status == STATUS_OK)
+        b->status = check_room_left(b);
     if (b->status == STATUS_OK)
         b->status = backup_file_step(&b->writer, BACKUP_CHUNK, &done, &b->error);
     if (b->status == STATUS_OK && done) {

@@ -97,6 +97,9 @@ def a_backlog_does_not_fill_the_disk() -> None:
         assert disk.free() > 64 << 20, node.log_tail()
         assert "no room for more entries" in node.log_tail(1000)
         flushes.heal()
+        for _ in range(300):  # flushes, compactions, the log's rewrite and a snapshot now want room at once
+            assert disk.free() > 1 << 20, node.log_tail()
+            time.sleep(0.01)
         cluster.wait_writable(patience(60))
         cluster.check_equal()
 

@@ -252,6 +252,16 @@ void sim_check_equal(struct sim *s)
         check_rows(s, &s->nodes[i]);
 }
 
+static void check_leftovers(struct sim *s, struct sim_node *n)
+{
+    struct disk *disk = kv_mem_disk(n->disk);
+    struct buf names = {0};
+    if (n->up && n->consensus->receive.step == RECEIVE_IDLE &&
+        disk_list(disk, state_store_incoming(n->store), &names, NULL) != STATUS_NOT_FOUND)
+        sim_fail(s, "the files of a snapshot that was not installed stay");
+    buf_clear(&names);
+}
+
 void sim_check_end(struct sim *s)
 {
     if (!sim_clients_idle(s) || !sim_pipes_idle(s))
@@ -261,6 +271,8 @@ void sim_check_end(struct sim *s)
     if (s->highest_applied < 10)
         sim_fail(s, "the cluster applied next to nothing (%" PRIu64 " entries)",
                  s->highest_applied);
+    for (uint32_t i = 0; i < s->options.node_count; i++)
+        check_leftovers(s, &s->nodes[i]);
     sim_rot_check(s);
     sim_levels_check(s);
     sim_check_equal(s);

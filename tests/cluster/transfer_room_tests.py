@@ -1,0 +1,58 @@
+"""transfer_room_tests.py -- disks that fill while a snapshot or a backup is written. Needs root."""
+import glob
+import os
+import random
+
+from avow import Client, Cluster, ReplyError
+from disk_tests import SmallDisk, needs_mounts
+from snapshot_tests import OPTIONS, log_says, miss_12_mb, wait_for, write_much
+
+RESERVE_MIB = 128
+SLOW_TRANSFERS = (*OPTIONS, "--disk-reserve", "%dmb" % RESERVE_MIB, "--snapshot-rate", "1mb", "--backup-rate", "1mb")
+DISK_MIB = 512
+
+
+def leave_once_a_table_comes(disk: SmallDisk, folder: str, mib: int) -> None:
+    wait_for("the transfer does not begin", lambda: glob.glob(folder + "/**/*.sst", recursive=True))
+    disk.resize(DISK_MIB - (disk.free() >> 20) + mib)
+
+
+@needs_mounts
+def a_snapshot_is_given_up_when_the_disk_fills() -> None:
+    cluster = Cluster(3, namespaces=False, steady_disk=True, options=SLOW_TRANSFERS)
+    laggard = cluster.nodes[2]
+    incoming = os.path.join(laggard.home, "state", "incoming")
+    with SmallDisk(laggard.home, DISK_MIB) as disk, cluster:
+        cluster.form()
+        miss_12_mb(cluster.nodes[0], laggard, random.Random(1))
+        laggard.start()
+        leave_once_a_table_comes(disk, incoming, RESERVE_MIB // 8)
+        wait_for("it was not given up", lambda: log_says(laggard, "the disk has filled"), 30)
+        wait_for("its files stay", lambda: not os.path.exists(incoming))
+        for node in cluster.nodes[:2]:
+            node.call("CONFIG", "SET", "snapshot-rate", "100mb")
+        disk.resize(DISK_MIB)
+        wait_for("no snapshot came", lambda: log_says(laggard, "a snapshot was installed"))
+        cluster.check_equal(60)
+
+
+@needs_mounts
+def a_backup_is_given_up_when_the_disk_fills() -> None:
+    cluster = Cluster(1, namespaces=False, steady_disk=True, options=SLOW_TRANSFERS)
+    node = cluster.nodes[0]
+    backups = os.path.join(cluster.directory, "backups")
+    os.mkdir(backups)
+    with SmallDisk(backups, DISK_MIB) as disk, cluster:
+        cluster.form()
+        write_much(node, 12, random.Random(1))
+        client = Client(node.address, 60)
+        client.send("RAFT", "BACKUP", disk.path)
+        leave_once_a_table_comes(disk, disk.path, RESERVE_MIB // 2)
+        try:
+            raise AssertionError(client.receive())
+        except ReplyError as e:
+            assert "has filled meanwhile" in str(e), e
+        assert disk.written() < 1000
+
+
+TESTS = [a_snapshot_is_given_up_when_the_disk_fills, a_backup_is_given_up_when_the_disk_fills]
