@@ -187,8 +187,10 @@ enum status state_store_inspect(struct state_store *store, struct kv **kv, struc
 enum status state_store_install(struct state_store *store, struct error *e)
 {
     const uint64_t next = store->generation + 1;
-    char path[DISK_PATH_MAX];
+    char path[DISK_PATH_MAX], old[DISK_PATH_MAX];
     enum status status = generation_path(store, next, path, e);
+    if (status == STATUS_OK)
+        status = generation_path(store, store->generation, old, e);
     if (status != STATUS_OK)
         return status;
     kv_close(store->kv);
@@ -200,7 +202,7 @@ enum status state_store_install(struct state_store *store, struct error *e)
     if (status == STATUS_OK)
         status = write_current(store, next, e); /* from here on it counts */
     if (status == STATUS_OK)
-        status = sweep(store, e); /* opening may need the room */
+        status = disk_remove(store->disk, old, e); /* opening may need the room */
     if (status == STATUS_OK)
         status = open_generation(store, next, false, e);
     return status;

@@ -45,8 +45,9 @@ const char *state_store_incoming(const struct state_store *store);
 enum status state_store_inspect(struct state_store *store, struct kv **kv,
                                 struct error *e) MUST_CHECK;
 
-/* incoming becomes the current generation, atomically; the old one goes. No iterator on the old
- * struct kv may be left. On an error the store has no kv any more: close and open it. */
+/* incoming becomes the current generation, atomically; the old one goes, its checkpoints stay. No
+ * iterator on the old struct kv may be left. On an error the store has no kv any more: close and
+ * open it. */
 enum status state_store_install(struct state_store *store, struct error *e) MUST_CHECK;
 
 /* A frozen copy of the present state under dir/state/checkpoint-<id>; its path, borrowed until the

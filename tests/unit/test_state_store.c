@@ -137,6 +137,23 @@ static void an_install_replaces_the_state(enum place_kind kind)
     place_close(&place);
 }
 
+/* BGSAVE opens its files one by one, for minutes. */
+static void a_checkpoint_outlives_an_install(enum place_kind kind)
+{
+    struct place place;
+    place_open(&place, kind, 1);
+    struct state_store *store = store_with_incoming(&place);
+    struct kv_options options = {.read_only = true};
+    struct kv *checkpoint;
+    MUST(state_store_checkpoint(store, 1, &options.path, error));
+    MUST(state_store_install(store, error));
+    MUST(kv_open(place.disk, &options, &checkpoint, error));
+    assert_state(checkpoint, "old");
+    kv_close(checkpoint);
+    state_store_close(store);
+    place_close(&place);
+}
+
 static void an_interrupted_transfer_is_swept(enum place_kind kind)
 {
     struct place place;
@@ -291,6 +308,7 @@ static void a_damaged_snapshot_is_noticed_before_it_is_installed(void **state)
 
 BOTH(a_state_outlives_its_process)
 BOTH(an_install_replaces_the_state)
+BOTH(a_checkpoint_outlives_an_install)
 BOTH(an_interrupted_transfer_is_swept)
 BOTH(what_current_does_not_name_is_swept)
 BOTH(a_damaged_state_can_be_discarded)
@@ -300,6 +318,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ROWS(a_state_outlives_its_process),
         ROWS(an_install_replaces_the_state),
+        ROWS(a_checkpoint_outlives_an_install),
         ROWS(an_interrupted_transfer_is_swept),
         ROWS(what_current_does_not_name_is_swept),
         ROWS(a_damaged_state_can_be_discarded),
