@@ -76,17 +76,24 @@ static void export_state(struct rdb_save *r, struct kv *kv)
     cache_free(cache);
 }
 
+static enum status check_author(struct disk *disk, const char *path, bool *is_ours, struct error *e)
+{
+    struct buf head = {0};
+    const enum status status =
+        disk_read(disk, path, (struct disk_span){0, RDB_EXPORT_HEAD_SIZE}, &head, e);
+    *is_ours = status == STATUS_OK && rdb_export_wrote(buf_bytes(&head));
+    buf_clear(&head);
+    return status;
+}
+
 /* What Redis left in the directory may be the only copy of its data: it gets another name. */
 static enum status keep_foreign(struct rdb_save *r)
 {
     struct disk *disk = r->place.disk;
     char kept[DISK_PATH_MAX];
-    struct buf head = {0};
     uint64_t size;
-    enum status status =
-        disk_read(disk, r->file, (struct disk_span){0, RDB_EXPORT_HEAD_SIZE}, &head, &r->error);
-    const bool is_ours = status == STATUS_OK && rdb_export_wrote(buf_bytes(&head));
-    buf_clear(&head);
+    bool is_ours;
+    enum status status = check_author(disk, r->file, &is_ours, &r->error);
     if (status == STATUS_NOT_FOUND || is_ours)
         return STATUS_OK;
     if (status != STATUS_OK)
@@ -131,13 +138,20 @@ static void write_work(struct job *job)
         r->status = disk_rename(disk, r->part, r->file, &r->error);
 }
 
+static void remove_part(struct disk *disk, const char *path)
+{
+    struct error e;
+    if (disk_remove(disk, path, &e) != STATUS_OK)
+        log_warn("consensus", "an unfinished RDB file stays", "error=\"%s\"", e.text);
+}
+
 /* What cannot be removed goes with the next start, or the next save. */
 static void drop_work(struct job *job)
 {
     struct rdb_save *r = of(job);
     struct error e;
-    if (r->status != STATUS_OK && disk_remove(r->place.disk, r->part, &e) != STATUS_OK)
-        log_warn("consensus", "an unfinished RDB file stays", "error=\"%s\"", e.text);
+    if (r->status != STATUS_OK)
+        remove_part(r->place.disk, r->part);
     if (state_store_drop_checkpoint(r->place.store, r->id, &e) != STATUS_OK)
         log_warn("consensus", "a checkpoint stays until the next start", "error=\"%s\"", e.text);
 }
@@ -172,19 +186,35 @@ static const char *refusal(const struct consensus *c)
     return c->rdb_save.step != RDB_SAVE_IDLE ? "Background save already in progress" : NULL;
 }
 
+static enum status part_path(char path[static DISK_PATH_MAX], const char *dir, const char *name,
+                             struct error *e)
+{
+    char part[DISK_PATH_MAX];
+    snprintf(part, sizeof(part), "%s.part", name);
+    return disk_join(path, dir, part, e);
+}
+
+void rdb_save_sweep(struct disk *disk, const char *dir, const char *name)
+{
+    char path[DISK_PATH_MAX];
+    struct error e;
+    bool is_ours; /* a download may have that name, too */
+    if (part_path(path, dir, name, &e) == STATUS_OK &&
+        check_author(disk, path, &is_ours, &e) == STATUS_OK && is_ours)
+        remove_part(disk, path);
+}
+
 void rdb_save_admin(struct consensus *c, struct admin *admin)
 {
     struct rdb_save *r = &c->rdb_save;
     const char *why = refusal(c);
-    char part[ADMIN_PATH_MAX + 8];
     struct error e;
     if (why != NULL) {
         admin_answer(c, admin, false, why);
         return;
     }
-    snprintf(part, sizeof(part), "%s.part", admin->path);
     if (disk_join(r->file, c->o.dir, admin->path, &e) != STATUS_OK ||
-        disk_join(r->part, c->o.dir, part, &e) != STATUS_OK) {
+        part_path(r->part, c->o.dir, admin->path, &e) != STATUS_OK) {
         admin_answer(c, admin, false, e.text);
         return;
     }

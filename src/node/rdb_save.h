@@ -43,6 +43,8 @@ struct rdb_save {
 };
 void rdb_save_admin(struct consensus *c, struct admin *admin); /* takes it, answers once */
 void rdb_save_cancel(struct consensus *c, struct admin *admin); /* the one under way ends soon */
+/* Removes what a save of this name left when its process ended. Not while one runs. */
+void rdb_save_sweep(struct disk *disk, const char *dir, const char *name);
 void rdb_save_turn(struct consensus *c);
 /* Whether a snapshot may be installed now; if not, soon. */
 bool rdb_save_gives_way(const struct consensus *c);

@@ -20,6 +20,7 @@
 #include "kv/state_store.h"
 #include "node/consensus.h"
 #include "node/lease.h"
+#include "node/rdb_save.h"
 #include "runtime/chaos.h"
 #include "runtime/log_writer.h"
 #include "runtime/loop.h"
@@ -240,6 +241,7 @@ static enum status open_stores(struct node *n, struct log_recovered *recovered, 
         .hold_below_bytes = shard_compaction_room((uint64_t)n->config->disk_reserve, UINT64_MAX),
         .block_cache_bytes = MAX((size_t)n->config->cache_size / BLOCK_CACHE_SHARE,
                                  BLOCK_CACHE_MIN)};
+    rdb_save_sweep(disk_real(), n->config->dir, n->config->dbfilename);
     enum status status = log_store_open(&log, &n->log, recovered, e);
     if (status == STATUS_OK)
         status = state_store_open(&state, &n->state, e);

@@ -1,10 +1,11 @@
-"""transfer_room_tests.py -- disks that fill while a snapshot or a backup is written. Needs root."""
+"""transfer_room_tests.py -- the disk space of snapshots, backups and saves that do not finish."""
 import glob
 import os
 import random
 
 from avow import Client, Cluster, ReplyError
 from disk_tests import SmallDisk, needs_mounts
+from shim import HANG, SYNC, BadDisk
 from snapshot_tests import OPTIONS, log_says, miss_12_mb, wait_for, write_much
 
 RESERVE_MIB = 128
@@ -55,4 +56,21 @@ def a_backup_is_given_up_when_the_disk_fills() -> None:
         assert disk.written() < 1000
 
 
-TESTS = [a_snapshot_is_given_up_when_the_disk_fills, a_backup_is_given_up_when_the_disk_fills]
+def the_file_of_a_killed_save_goes_at_the_next_start() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        disk, file = BadDisk(node), os.path.join(node.home, "dump.rdb")
+        cluster.form()
+        node.call("SAVE")
+        disk.set(HANG, SYNC, "dump.rdb.part")
+        node.call("BGSAVE")
+        wait_for("nothing is written", lambda: os.path.exists(file + ".part") and os.path.getsize(file + ".part") > 0)
+        node.kill()
+        disk.heal()
+        node.start()
+        cluster.wait_ready(node)
+        assert glob.glob(file + "*") == [file]
+
+
+TESTS = [a_snapshot_is_given_up_when_the_disk_fills, a_backup_is_given_up_when_the_disk_fills,
+         the_file_of_a_killed_save_goes_at_the_next_start]
