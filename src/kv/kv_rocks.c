@@ -436,8 +436,8 @@ static enum status drop_range(struct kv_rocks *k, struct kv_range range, uint64_
     if (status != STATUS_OK || !is_worthwhile(k, files - MIN(files, stays), written, thoroughly))
         return status;
     if (!disk_claim(k->disk, written, room))
-        return fail(e, STATUS_NO_SPACE, "%" PRIu64 " bytes stay and would be written anew, there"
-                    " is room for %" PRIu64 " of all writers", written, room);
+        return fail(e, STATUS_NO_SPACE, "%" PRIu64 " bytes stay and would be written anew, and"
+                    " share %" PRIu64 " with other writers", written, room);
     rocksdb_compact_range(k->db, NULL, 0, NULL, 0);
     disk_release(k->disk, written);
     return STATUS_OK;

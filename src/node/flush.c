@@ -134,8 +134,8 @@ static void work(struct job *job)
         write_cut(f);
         disk_release(o->disk, bytes);
     } else {
-        f->status = fail(&f->error, STATUS_NO_SPACE, "the flush may take %zu bytes, there is room "
-                         "for %" PRIu64 " of all writers", bytes, room);
+        f->status = fail(&f->error, STATUS_NO_SPACE, "the flush may take %zu bytes, and shares "
+                         "%" PRIu64 " with other writers", bytes, room);
     }
 }
 

@@ -41,7 +41,7 @@ struct rdb_save {
     enum status status;
     struct error error;
 };
-void rdb_save_admin(struct consensus *c, struct admin *admin); /* takes it, answers once */
+void rdb_save_admin(struct consensus *c, struct admin *admin);  /* takes it, answers once */
 void rdb_save_cancel(struct consensus *c, struct admin *admin); /* the one under way ends soon */
 /* Removes what a save of this name left when its process ended. Not while one runs. */
 void rdb_save_sweep(struct disk *disk, const char *dir, const char *name);
