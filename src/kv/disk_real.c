@@ -230,7 +230,11 @@ static enum status real_replace(struct disk *d, const char *path, struct bytes d
         status = system_failed(e, "fsync", temp);
     if (close(fd) != 0 && status == STATUS_OK)
         status = system_failed(e, "close", temp);
-    return status == STATUS_OK ? real_rename(d, temp, path, e) : status;
+    if (status == STATUS_OK)
+        status = real_rename(d, temp, path, e);
+    if (status != STATUS_OK)
+        unlink(temp); /* the first error is the one to tell */
+    return status;
 }
 
 static enum status real_link(struct disk *d, const char *from, const char *to, struct error *e)

@@ -432,6 +432,22 @@ static void a_log_ends_where_it_ended_or_is_refused(void **state)
     place_close(&place);
 }
 
+/* The archive tries again each second, under another name. */
+static void a_file_that_cannot_be_replaced_leaves_no_other(void **state)
+{
+    (void)state;
+    struct place place;
+    struct buf names = {0};
+    place_open(&place, PLACE_REAL, 1);
+    MUST(disk_make_dir(place.disk, place_path(&place, "taken"), error));
+    assert_int_equal(disk_replace(place.disk, place_path(&place, "taken"), BYTES("x"), NULL),
+                     STATUS_IO);
+    MUST(disk_list(place.disk, place.dir, &names, error));
+    assert_true(bytes_equal(buf_bytes(&names), BYTES("taken\0")));
+    buf_clear(&names);
+    place_close(&place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -443,6 +459,7 @@ int main(void)
         cmocka_unit_test(a_disk_without_room_for_its_opening_is_said_so),
         cmocka_unit_test(a_log_ends_where_it_ended_or_is_refused),
         cmocka_unit_test(a_log_is_right_or_refused_whatever_read_fails),
+        cmocka_unit_test(a_file_that_cannot_be_replaced_leaves_no_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
