@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "check/check.h"
+#include "kv/disk.h"
 #ifdef HAVE_CONFIG_H
 #include "config.h"
 #endif
@@ -146,9 +147,8 @@ static const char *parse_restore(int argc, char **argv, struct restore_options *
 static int run_restore(int argc, char **argv)
 {
     struct restore_options options;
-    for (int i = 2; i < argc && i < 4; i++) /* "dir/" names what "dir" does */
-        for (size_t size = strlen(argv[i]); size > 1 && argv[i][size - 1] == '/';)
-            argv[i][--size] = '\0';
+    for (int i = 2; i < argc && i < 4; i++)
+        disk_trim_slashes(argv[i]);
     const char *wrong = parse_restore(argc, argv, &options);
     return wrong != NULL ? usage_error(wrong) : check_restore(&options);
 }

@@ -72,8 +72,9 @@ struct backup_writer {
     struct backup_file file;
     char from[DISK_PATH_MAX];
     const struct backup_file *same; /* while it is compared with that of the backup before */
+    bool differs;                   /* from that file, as it is on the disk now */
     uint64_t position;
-    struct buf chunk;
+    struct buf chunk, kept_chunk;
 };
 
 /* dir: absolute, neither in nor above node_dir, no symbolic link at its end; a series, empty, or

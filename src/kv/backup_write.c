@@ -2,8 +2,9 @@
  *
  *   backup_open -> segments, files (compare with the one before | copy) -> MANIFEST -> rename
  *
- * A file of the same name and size in the backup before is taken from there if the bytes have its
- * checksum: a name alone proves nothing, every generation of the state counts its files anew. */
+ * A file of the same name and size in the backup before is taken from there if the bytes are equal.
+ * A name proves nothing, since every generation of the state counts its files anew; nor does the
+ * manifest's checksum, since the file may have been damaged after it was written. */
 
 #include "kv/backup_set.h"
 
@@ -12,6 +13,7 @@
 #include <stdlib.h>
 
 #include "base/crc32c.h"
+#include "base/log.h"
 #include "base/panic.h"
 
 #define SYNC_BYTES ((uint64_t)8 << 20) /* at once: no sync of the log waits for much more */
@@ -30,13 +32,13 @@ static bool is_within(const char *path, const char *dir)
 
 /* w->dir: the path without links on its way. Its end may not be one, else somebody else decides
  * where we write. */
-static enum status resolve_dir(struct backup_writer *w, const char *dir, struct error *e)
+static enum status resolve_dir(struct backup_writer *w, const char *path, struct error *e)
 {
-    char parent[DISK_PATH_MAX], resolved[DISK_PATH_MAX];
-    const char *slash = strrchr(dir, '/');
-    if (dir[0] != '/' || strlen(dir) >= DISK_PATH_MAX)
+    char dir[DISK_PATH_MAX], parent[DISK_PATH_MAX], resolved[DISK_PATH_MAX];
+    if (path[0] != '/' || strlen(path) >= DISK_PATH_MAX)
         return fail(e, STATUS_INVALID, "the directory must be an absolute path on this node");
-    const char *name = slash + 1;
+    disk_trim_slashes(strcpy(dir, path));
+    const char *slash = strrchr(dir, '/'), *name = slash + 1;
     if (*name == '\0' || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
         return fail(e, STATUS_INVALID, "the directory must end with a name of its own");
     snprintf(parent, sizeof(parent), "%.*s", slash == dir ? 1 : (int)(slash - dir), dir);
@@ -73,7 +75,8 @@ static enum status open_series(struct backup_writer *w, struct buf *numbers, str
     status = disk_make_dir(w->disk, w->dir, e);
     if (status == STATUS_OK)
         status = disk_list(w->disk, w->dir, &names, e);
-    const bool is_empty = names.size == 0;
+    const bool is_empty = /* a kill may have interrupted the disk_replace() below */
+        names.size == 0 || bytes_equal(buf_bytes(&names), BYTES("SERIES.tmp\0"));
     buf_clear(&names);
     if (status == STATUS_OK && !is_empty)
         return fail(e, STATUS_INVALID, "%.100s is neither empty nor a series of backups", w->dir);
@@ -188,6 +191,7 @@ enum status backup_file_begin(struct backup_writer *w, const char *name, const c
     strcpy(w->from, from);
     w->file.crc = 0;
     w->position = 0;
+    w->differs = false;
     const enum status status = disk_size(w->disk, from, &w->file.size, e);
     w->same = status == STATUS_OK ? find_same(w, name, w->file.size) : NULL;
     return status;
@@ -205,15 +209,31 @@ static enum status read_chunk(struct backup_writer *w, size_t bytes_max, struct 
     return status;
 }
 
+/* Whether the file of the backup before has the chunk that was just read, and ends with the last
+ * one. A file that cannot be read has not. */
+static bool is_chunk_kept(struct backup_writer *w)
+{
+    char before[DISK_PATH_MAX];
+    struct error ignored;
+    const bool is_last = w->position + w->chunk.size >= w->file.size;
+    const struct disk_span span = {w->position, w->chunk.size + is_last};
+    buf_reset(&w->kept_chunk);
+    return disk_join(before, w->before, w->file.name, &ignored) == STATUS_OK &&
+           disk_read(w->disk, before, span, &w->kept_chunk, &ignored) == STATUS_OK &&
+           bytes_equal(buf_bytes(&w->kept_chunk), buf_bytes(&w->chunk));
+}
+
 /* The same as before: linked. Otherwise, or where links cannot be made, copied from the start. */
 static enum status end_comparing(struct backup_writer *w, const char *to, bool *done,
                                  struct error *e)
 {
     char before[DISK_PATH_MAX];
     enum status status = disk_join(before, w->before, w->file.name, e);
-    const bool is_same = w->file.crc == w->same->crc;
+    if (w->differs && w->file.crc == w->same->crc)
+        log_warn("kv", "a file of the last backup is damaged or unreadable, and is copied again",
+                 "backup=\"%s\" file=%s", w->before, w->file.name);
     w->same = NULL;
-    if (status == STATUS_OK && is_same && disk_link(w->disk, before, to, e) == STATUS_OK) {
+    if (status == STATUS_OK && !w->differs && disk_link(w->disk, before, to, e) == STATUS_OK) {
         w->shared_bytes += w->file.size;
         *done = true;
         return add_file(w, e);
@@ -235,6 +255,8 @@ enum status backup_file_step(struct backup_writer *w, size_t bytes_max, bool *do
         status = disk_write(w->disk, to, w->position, buf_bytes(&w->chunk), e);
     if (status != STATUS_OK)
         return status;
+    if (w->same != NULL && !w->differs)
+        w->differs = !is_chunk_kept(w);
     w->position += w->chunk.size;
     const bool is_end = w->position >= w->file.size;
     if (w->same != NULL)
@@ -264,6 +286,19 @@ enum status backup_log_file(struct backup_writer *w, const char *name, struct by
 
 /* --- the end ---------------------------------------------------------------------------------- */
 
+/* A backup that was partly removed or copied has no MANIFEST, but still takes its number. */
+static enum status find_free_number(struct backup_writer *w, char path[static DISK_PATH_MAX],
+                                    struct error *e)
+{
+    struct buf names = {0};
+    enum status status;
+    while ((status = backup_path(w->dir, w->number, path, e)) == STATUS_OK &&
+           (status = disk_list(w->disk, path, &names, e)) == STATUS_OK)
+        w->number++;
+    buf_clear(&names);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 enum status backup_commit(struct backup_writer *w, struct error *e)
 {
     char path[DISK_PATH_MAX], final[DISK_PATH_MAX];
@@ -276,7 +311,7 @@ enum status backup_commit(struct backup_writer *w, struct error *e)
     if (status == STATUS_OK)
         status = disk_replace(w->disk, path, buf_bytes(&bytes), e);
     if (status == STATUS_OK)
-        status = backup_path(w->dir, w->number, final, e);
+        status = find_free_number(w, final, e);
     if (status == STATUS_OK)
         status = disk_rename(w->disk, w->part, final, e);
     buf_clear(&bytes);
@@ -292,5 +327,6 @@ void backup_end(struct backup_writer *w, bool committed)
     backup_manifest_clear(&w->manifest);
     backup_manifest_clear(&w->previous);
     buf_clear(&w->chunk);
+    buf_clear(&w->kept_chunk);
     w->part[0] = '\0';
 }

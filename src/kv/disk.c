@@ -18,6 +18,12 @@ enum status disk_join(char path[static DISK_PATH_MAX], const char *dir, const ch
     return STATUS_OK;
 }
 
+void disk_trim_slashes(char *path)
+{
+    for (size_t size = strlen(path); size > 1 && path[size - 1] == '/';)
+        path[--size] = '\0';
+}
+
 enum status disk_make_dir(struct disk *d, const char *path, struct error *e)
 {
     return d->ops->make_dir(d, path, e);

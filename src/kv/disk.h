@@ -24,6 +24,7 @@ struct disk *disk_real(void);
 /* Joins dir and name with '/'. */
 enum status disk_join(char path[static DISK_PATH_MAX], const char *dir, const char *name,
                       struct error *e) MUST_CHECK;
+void disk_trim_slashes(char *path); /* "dir/" becomes "dir"; "/" stays */
 
 /* Makes the directory durably; fine when it is there. Its parent must be. */
 enum status disk_make_dir(struct disk *d, const char *path, struct error *e) MUST_CHECK;

@@ -329,7 +329,7 @@ static void other_places_are_refused(void **state)
     char link_path[DISK_PATH_MAX];
     scene_open(&s, PLACE_REAL);
     static const char *const names[] = {"node", "node/backups", "nowhere/backups", ".", "..",
-                                        "link"};
+                                        "link", "link/", "node/", "../"};
     MUST(disk_join(link_path, s.root, "link", error));
     assert_int_equal(symlink("/tmp", link_path), 0);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
@@ -340,6 +340,72 @@ static void other_places_are_refused(void **state)
     assert_int_equal(make_backup(&s, 10, &shared, NULL), STATUS_INVALID);
     strcpy(s.dir, s.place.dir); /* relative */
     assert_int_equal(make_backup(&s, 10, &shared, NULL), STATUS_INVALID);
+    scene_close(&s);
+}
+
+static void assert_sound(const struct scene *s, uint64_t number)
+{
+    struct backup_manifest m;
+    char path[DISK_PATH_MAX];
+    read_manifest(s, number, &m, path);
+    for (uint32_t i = 0; i < m.count; i++)
+        MUST(backup_take(s->place.disk, path, &m.files[i], NULL, error));
+    backup_manifest_clear(&m);
+}
+
+static void damage_is_not_passed_on_to_the_next_backup(void **state)
+{
+    (void)state;
+    static const char *const damaged[] = {"?ows that stay", "rows that sta?", "rows that",
+                                          "rows that stay?", "", NULL};
+    for (size_t i = 0; i < ARRAY_COUNT(damaged); i++) {
+        struct scene s;
+        char file[DISK_PATH_MAX];
+        uint64_t shared;
+        scene_open(&s, PLACE_REAL);
+        MUST(make_backup(&s, 10, &shared, error));
+        MUST(disk_join(file, s.dir, "000001/state/000008.sst", error));
+        MUST(disk_remove(s.place.disk, file, error));
+        if (damaged[i] != NULL)
+            MUST(disk_write(s.place.disk, file, 0, bytes_from_string(damaged[i]), error));
+        MUST(make_backup(&s, 20, &shared, error));
+        assert_sound(&s, 2);
+        assert_int_equal(shared, strlen("rows of old"));
+        scene_close(&s);
+    }
+}
+
+static void remains_in_a_series_stop_no_backup(void **state)
+{
+    (void)state;
+    struct scene s;
+    char path[DISK_PATH_MAX];
+    uint64_t shared;
+    scene_open(&s, PLACE_REAL);
+    MUST(disk_make_dir(s.place.disk, s.dir, error));
+    MUST(disk_join(path, s.dir, "SERIES.tmp", error)); /* of a node that was killed */
+    MUST(disk_write(s.place.disk, path, 0, BYTES_NONE, error));
+    MUST(make_backup(&s, 10, &shared, error));
+    MUST(make_backup(&s, 20, &shared, error));
+    MUST(disk_join(path, s.dir, "000002/MANIFEST", error)); /* an interrupted rm -r */
+    MUST(disk_remove(s.place.disk, path, error));
+    MUST(make_backup(&s, 30, &shared, error));
+    assert_int_equal(whole_backups(&s), 2);
+    assert_sound(&s, 3);
+    scene_close(&s);
+}
+
+static void a_slash_at_the_end_names_the_same_series(void **state)
+{
+    (void)state;
+    struct scene s;
+    uint64_t shared;
+    scene_open(&s, PLACE_REAL);
+    for (uint64_t number = 1; number <= 2; number++) {
+        strcat(s.dir, "/");
+        MUST(make_backup(&s, 10, &shared, error));
+        assert_sound(&s, number);
+    }
     scene_close(&s);
 }
 
@@ -358,6 +424,9 @@ int main(void)
         cmocka_unit_test(a_damaged_manifest_is_noticed),
         cmocka_unit_test(a_backup_is_whole_or_not_there),
         cmocka_unit_test(other_places_are_refused),
+        cmocka_unit_test(damage_is_not_passed_on_to_the_next_backup),
+        cmocka_unit_test(remains_in_a_series_stop_no_backup),
+        cmocka_unit_test(a_slash_at_the_end_names_the_same_series),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
