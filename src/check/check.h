@@ -74,6 +74,7 @@ struct restore_options {
     const char *archive;      /* NULL: none */
     uint64_t to_index;        /* 0: as far as there are entries */
     uint64_t to_time_ms;      /* 0: the same */
+    bool applies;             /* the entries, however few; else those are left to the node */
 };
 int check_restore(const struct restore_options *options);
 /* Whether path is a backup or a series: then verify means that. */

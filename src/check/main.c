@@ -25,11 +25,13 @@ static const char help[] =
     "       avow-check skip DIR INDEX [--term T] [--yes]\n"
     "                                                an entry ends every node: takes it out of\n"
     "                                                this node's log; do it on all of them\n"
-    "       avow-check restore BACKUP DIR [--archive A] [--to-index I | --to-time T]\n"
+    "       avow-check restore BACKUP DIR [--archive A] [--to-index I | --to-time T] [--apply]\n"
     "                                                makes the directory DIR of a new cluster of\n"
     "                                                one of a backup (RAFT BACKUP), or of the\n"
     "                                                newest of a series; A: its archive-dir;\n"
-    "                                                T: 2026-11-29T01:02:03Z, or ms since 1970\n"
+    "                                                T: 2026-11-29T01:02:03Z, or ms since 1970;\n"
+    "                                                --apply: applies the log now, not at the\n"
+    "                                                node's start\n"
     "       avow-check --version, --help\n"
     "\n"
     "The node must not run. Only recover and skip change anything, only restore makes\n"
@@ -126,16 +128,18 @@ static const char *parse_restore(int argc, char **argv, struct restore_options *
     if (argc < 4)
         return "restore takes a backup and a directory to make";
     *o = (struct restore_options){.backup = argv[2], .dir = argv[3]};
-    for (int i = 4; i < argc; i += 2) {
-        if (i + 1 == argc)
+    for (int i = 4; i < argc; i++) {
+        if (strcmp(argv[i], "--apply") == 0) {
+            o->applies = true;
+        } else if (i + 1 == argc) {
             return "the last option lacks its value";
-        if (strcmp(argv[i], "--archive") == 0)
-            o->archive = argv[i + 1];
-        else if (strcmp(argv[i], "--to-index") == 0) {
-            if (!parse_number(argv[i + 1], &o->to_index) || o->to_index == 0)
+        } else if (strcmp(argv[i], "--archive") == 0) {
+            o->archive = argv[++i];
+        } else if (strcmp(argv[i], "--to-index") == 0) {
+            if (!parse_number(argv[++i], &o->to_index) || o->to_index == 0)
                 return "--to-index takes the number of an entry";
         } else if (strcmp(argv[i], "--to-time") == 0) {
-            if (!parse_time(argv[i + 1], &o->to_time_ms) || o->to_time_ms == 0)
+            if (!parse_time(argv[++i], &o->to_time_ms) || o->to_time_ms == 0)
                 return "--to-time takes a time like 2026-11-29T01:02:03Z, or ms since 1970";
         } else {
             return "there is no such option";

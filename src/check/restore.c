@@ -1,8 +1,8 @@
 /* restore.c -- a node's directory is made of a backup: its state, and the log behind it up to the
  * point that is wanted.
  *
- *   choose the backup -> DIR.part/state/1 <- files, each compared with its checksum
- *                     -> DIR.part/log     <- segments of the backup, of the archive | END, CONFIG
+ *   choose the backup -> DIR.part/state/1 <- files, each compared with its checksum; the applier
+ *   and the point     -> DIR.part/log     <- segments of the backup, of the archive | END, CONFIG
  *                     -> DIR; where that is there already, DIR/restore.part is in DIR.part's place
  *
  * As with recover, the node is a cluster of its own, with a new id, and a secret of its own. The
@@ -12,17 +12,22 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "base/clock.h"
 #include "base/panic.h"
 #include "base/prng.h"
+#include "check/applier.h"
 #include "check/check.h"
 #include "check/restore_log.h"
+#include "check/restore_point.h"
 #include "kv/backup_set.h"
 #include "machine/entry.h"
 #include "raft/types.h"
 
 #define WRITE_BYTES ((size_t)8 << 20)
 #define WRITE_ENTRIES 1024
-#define ENTRIES_MAX (1u << 21) /* between state and point: half of what a node's log takes */
+#define UNAPPLIED_MAX (1u << 21) /* entries left to the node: half of what its log takes */
+#define APPLIED_KEPT 10000       /* entries that stay in the log, for avow-check log */
+#define PROGRESS_US UINT64_C(10000000)
 
 struct restore {
     const struct restore_options *o;
@@ -31,19 +36,19 @@ struct restore {
     bool is_there; /* the directory; it may be a file system of its own */
     struct backup_manifest manifest;
     struct restore_log source;
-    struct log_store *log;
+    struct restore_point point;
+    struct applier *applier; /* NULL: the node applies the entries */
+    uint64_t progress_us;    /* when it is told next */
+    struct log_store *log;   /* NULL before its first entry */
     struct members members; /* the newest configuration up to here */
-    uint64_t index, term, clock_ms; /* what is written so far */
-    uint64_t next_clock_ms; /* of the first entry behind the point in time; 0 = there is none */
+    struct buf config;      /* the same, as its entry has it */
+    uint64_t index, term;   /* of the last entry taken */
     /* one write */
     struct log_entry entries[WRITE_ENTRIES];
     struct log_config configs[WRITE_ENTRIES];
     size_t entry_count, config_count;
     struct buf memory;
 };
-
-/* Between two entries: the cluster was at rest, or its leader's clock made a step. */
-#define JUMP_MS (UINT64_C(10) * 60 * 1000)
 
 /* --- which backup ----------------------------------------------------------------------------- */
 
@@ -164,13 +169,10 @@ static enum status open_log(struct restore *r, struct error *e)
     log_recovered_clear(&recovered);
     if (status == STATUS_OK)
         status = log_store_identify(r->log, &identity, e);
-    const struct log_hard_state hard = {.current_term = m->term};
-    const struct log_reset reset = {m->index, m->term, buf_bytes(&m->config), &hard};
+    const struct log_hard_state hard = {.current_term = r->term};
+    const struct log_reset reset = {r->index, r->term, buf_bytes(&r->config), &hard};
     if (status == STATUS_OK)
         status = log_store_reset(r->log, &reset, e);
-    r->index = m->index;
-    r->term = m->term;
-    r->clock_ms = m->clock_ms;
     return status;
 }
 
@@ -196,25 +198,10 @@ static enum status write_entries(struct restore *r, struct error *e)
     return status;
 }
 
-static enum status add_entry(struct restore *r, const struct segment_entry *found, struct error *e)
+static enum status append_entry(struct restore *r, const struct log_entry *entry, struct error *e)
 {
-    const struct log_entry *entry = &found->entry;
-    if (entry->term < r->term)
-        return fail(e, STATUS_CORRUPT, "entry %" PRIu64 " has term %" PRIu64 ", behind one of term "
-                    "%" PRIu64 ": these are not of one log", r->index + 1, entry->term, r->term);
-    if (r->index - r->manifest.index >= ENTRIES_MAX)
-        return fail(e, STATUS_INVALID, "more than %u entries lie between the backup and the point: "
-                    "use a newer backup", ENTRIES_MAX);
-    r->index++;
-    r->term = entry->term;
-    r->clock_ms = found->clock_ms;
-    if (entry->kind == RAFT_CONFIG) {
-        const enum status status =
-            members_read(entry->payload, FEATURE_LEVEL_MAX, &r->members, e);
-        if (status != STATUS_OK)
-            return status;
+    if (entry->kind == RAFT_CONFIG)
         r->configs[r->config_count++] = (struct log_config){.index = r->index};
-    }
     r->entries[r->entry_count] = *entry;
     buf_append_bytes(&r->memory, entry->payload);
     r->entry_count++;
@@ -223,65 +210,73 @@ static enum status add_entry(struct restore *r, const struct segment_entry *foun
     return write_entries(r, e);
 }
 
-/* No source has the next entry. Without a point that is the end, unless something lies behind. */
-static enum status at_the_end(const struct restore *r, uint64_t first_behind, struct error *e)
+static enum status take_config(struct restore *r, struct bytes config, struct error *e)
 {
-    if (first_behind != 0)
-        return fail(e, STATUS_NOT_FOUND, "entries %" PRIu64 " to %" PRIu64 " are missing, those "
-                    "from %" PRIu64 " on are there; --to-index %" PRIu64 " restores what lies "
-                    "before", r->index + 1, first_behind - 1, first_behind, r->index);
-    if (r->index < r->manifest.last_index)
-        return fail(e, STATUS_CORRUPT, "the backup should end at entry %" PRIu64 ", but its log "
-                    "ends at %" PRIu64, r->manifest.last_index, r->index);
-    if (r->o->to_index > r->index)
-        return fail(e, STATUS_NOT_FOUND, "entries end at %" PRIu64 ": entry %" PRIu64 " is not "
-                    "there%s", r->index, r->o->to_index,
-                    r->o->archive == NULL ? "; give --archive" : "");
-    return STATUS_OK;
+    buf_reset(&r->config);
+    buf_append_bytes(&r->config, config);
+    return members_read(config, FEATURE_LEVEL_MAX, &r->members, e);
 }
 
-/* The log's clock may have been wrong for a while: where it comes back to the point, time alone
- * does not say which entry was meant. */
-static enum status look_behind(struct restore *r, uint64_t clock_ms, struct error *e)
+static enum status take_entry(struct restore *r, const struct log_entry *entry, struct error *e)
 {
-    const uint64_t last = r->index;
-    r->next_clock_ms = clock_ms;
-    for (uint32_t i = 0; clock_ms - r->clock_ms > JUMP_MS && i < ENTRIES_MAX; i++) {
-        const struct segment_entry *entry;
+    if (entry->term < r->term)
+        return fail(e, STATUS_CORRUPT, "entry %" PRIu64 " has term %" PRIu64 ", behind one of term "
+                    "%" PRIu64 ": these are not of one log", r->index + 1, entry->term, r->term);
+    r->index++;
+    r->term = entry->term;
+    enum status status = entry->kind == RAFT_CONFIG ? take_config(r, entry->payload, e) : STATUS_OK;
+    if (status == STATUS_OK && r->applier != NULL)
+        status = applier_apply(r->applier, r->index, entry, e);
+    return status == STATUS_OK && r->log != NULL ? append_entry(r, entry, e) : status;
+}
+
+static void tell_progress(struct restore *r)
+{
+    const uint64_t now_us = clock_boot_us();
+    if (now_us < r->progress_us)
+        return;
+    r->progress_us = now_us + PROGRESS_US;
+    fprintf(stderr, "avow-check: %" PRIu64 " of %" PRIu64 " entries applied\n",
+            r->index - r->manifest.index, r->point.index - r->manifest.index);
+}
+
+static enum status take_entries(struct restore *r, uint64_t last, struct error *e)
+{
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && r->index < last) {
+        const struct segment_entry *found;
         uint64_t first_behind;
-        const uint64_t index = r->source.next;
-        if (restore_log_next(&r->source, &entry, &first_behind, e) != STATUS_OK)
-            return STATUS_OK; /* the end, or a hole: behind the point it does not matter */
-        if (entry->clock_ms <= r->o->to_time_ms)
-            return fail(e, STATUS_INVALID, "the log's clock goes beyond that time at entry %" PRIu64
-                        " and is back before it at entry %" PRIu64 ": give --to-index, %" PRIu64
-                        " for what lies before, or a later one", last + 1, index, last);
+        if (r->applier != NULL)
+            tell_progress(r);
+        status = restore_log_next(&r->source, &found, &first_behind, e);
+        if (status == STATUS_OK)
+            status = take_entry(r, &found->entry, e);
     }
-    return STATUS_OK;
+    return status == STATUS_OK ? write_entries(r, e) : status;
 }
 
 static enum status take_log(struct restore *r, struct error *e)
 {
-    const struct restore_options *o = r->o;
-    r->source.next = r->index + 1;
-    while (o->to_index == 0 || r->index < o->to_index) {
-        const struct segment_entry *entry;
-        uint64_t first_behind;
-        enum status status = restore_log_next(&r->source, &entry, &first_behind, e);
-        if (status == STATUS_NOT_FOUND) {
-            status = at_the_end(r, first_behind, e);
-            return status == STATUS_OK ? write_entries(r, e) : status;
-        }
-        if (status == STATUS_OK && o->to_time_ms != 0 && entry->clock_ms > o->to_time_ms) {
-            status = look_behind(r, entry->clock_ms, e);
-            return status == STATUS_OK ? write_entries(r, e) : status;
-        }
-        if (status == STATUS_OK)
-            status = add_entry(r, entry, e);
-        if (status != STATUS_OK)
-            return status;
-    }
-    return write_entries(r, e);
+    const uint64_t count = r->point.index - r->manifest.index;
+    const bool applies = r->o->applies || count > UNAPPLIED_MAX;
+    const uint64_t kept = applies ? MIN(count, APPLIED_KEPT) : count;
+    r->index = r->manifest.index;
+    r->term = r->manifest.term;
+    r->progress_us = clock_boot_us() + PROGRESS_US;
+    restore_log_seek(&r->source, r->index + 1);
+    enum status status =
+        applies ? applier_open(r->part, r->manifest.hash_key, &r->applier, e) : STATUS_OK;
+    if (status == STATUS_OK)
+        status = take_entries(r, r->point.index - kept, e);
+    if (status == STATUS_OK)
+        status = open_log(r, e);
+    if (status == STATUS_OK)
+        status = take_entries(r, r->point.index, e);
+    if (status == STATUS_OK && applies)
+        status = applier_sync(r->applier, e);
+    applier_close(r->applier);
+    r->applier = NULL;
+    return status;
 }
 
 static enum status open_sources(struct restore *r, struct error *e)
@@ -304,7 +299,7 @@ static enum status write_new_cluster(struct restore *r, struct error *e)
     struct log_entry entries[2];
     size_t count = 0;
     if (r->members.level >= FEATURE_LEVEL_FOLLOW) {
-        entry_end_following(r->index + 1, r->clock_ms, &end);
+        entry_end_following(r->index + 1, r->point.clock_ms, &end);
         entries[count++] = (struct log_entry){r->term + 1, RAFT_DATA, buf_bytes(&end)};
     }
     members_alone(&r->members, r->manifest.node, &alone);
@@ -359,10 +354,11 @@ static enum status move_in(struct restore *r, struct error *e)
 static enum status build(struct restore *r, struct error *e)
 {
     enum status status = open_sources(r, e);
+    r->point = (struct restore_point){.wanted = r->o, .backup = &r->manifest};
+    if (status == STATUS_OK)
+        status = restore_point_find(&r->point, &r->source, e);
     if (status == STATUS_OK)
         status = take_files(r, e);
-    if (status == STATUS_OK)
-        status = open_log(r, e);
     if (status == STATUS_OK)
         status = take_log(r, e);
     if (status == STATUS_OK)
@@ -380,7 +376,7 @@ static enum status restore(struct restore *r, struct error *e)
 {
     enum status status = find_backup(r, e);
     if (status == STATUS_OK)
-        status = members_read(buf_bytes(&r->manifest.config), FEATURE_LEVEL_MAX, &r->members, e);
+        status = take_config(r, buf_bytes(&r->manifest.config), e);
     if (status == STATUS_OK)
         status = make_dirs(r, e);
     if (status != STATUS_OK)
@@ -402,15 +398,15 @@ int check_restore(const struct restore_options *options)
     if (status == STATUS_OK) {
         printf("Restored %s from %s: entries up to %" PRIu64 ", clock ", options->dir, r.backup,
                r.index);
-        print_time_of(r.clock_ms);
-        if (r.next_clock_ms > r.clock_ms + JUMP_MS) {
+        print_time_of(r.point.clock_ms);
+        if (r.point.next_clock_ms > r.point.clock_ms + JUMP_MS) {
             printf(".\nThe next entry, %" PRIu64 ", has clock ", r.index + 1);
-            print_time_of(r.next_clock_ms);
+            print_time_of(r.point.next_clock_ms);
             printf(": nothing was written between, or the leader's clock was wrong there. If it "
                    "was, more may belong to your time: give --to-index");
         }
-        const bool is_at_end = r.next_clock_ms == 0 && r.index != options->to_index;
-        if (is_at_end && options->to_time_ms > r.clock_ms)
+        const bool is_at_end = r.point.next_clock_ms == 0 && r.index != options->to_index;
+        if (is_at_end && options->to_time_ms > r.point.clock_ms)
             printf(".\nThe log ends before your time: nothing was written later, or %s",
                    options->archive == NULL ? "it is in an archive (--archive)"
                                             : "it was not archived");
@@ -420,6 +416,7 @@ int check_restore(const struct restore_options *options)
     }
     restore_log_close(&r.source);
     backup_manifest_clear(&r.manifest);
+    buf_clear(&r.config);
     buf_clear(&r.memory);
     return status == STATUS_OK ? 0 : check_failed(&e);
 }

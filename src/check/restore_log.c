@@ -3,18 +3,19 @@
 
 #include "check/restore_log.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/panic.h"
 
 enum status restore_log_open(struct restore_log *l, const char *dir, struct error *e)
 {
-    if (l->source_count == LOG_SOURCES)
-        return fail(e, STATUS_INVALID, "an archive of more than %d nodes", LOG_SOURCES);
+    l->sources = xrealloc(l->sources, (l->source_count + 1) * sizeof(*l->sources));
     struct log_source *source = &l->sources[l->source_count];
     if (strlen(dir) >= sizeof(source->dir))
         return fail(e, STATUS_INVALID, "the path %.100s is too long", dir);
     strcpy(source->dir, dir);
+    source->passed = 0;
     const enum status status = segment_list(l->disk, dir, l->cluster, &source->names, e);
     l->source_count += status == STATUS_OK;
     return status;
@@ -50,7 +51,15 @@ void restore_log_close(struct restore_log *l)
 {
     for (size_t i = 0; i < l->source_count; i++)
         segment_names_clear(&l->sources[i].names);
+    free(l->sources);
     segment_clear(&l->segment);
+}
+
+void restore_log_seek(struct restore_log *l, uint64_t index)
+{
+    l->next = index;
+    for (size_t i = 0; i < l->source_count; i++)
+        l->sources[i].passed = 0;
 }
 
 static bool has_next(const struct restore_log *l)
@@ -60,12 +69,15 @@ static bool has_next(const struct restore_log *l)
 }
 
 /* Reads the segments of one source that have the next entry, until one is sound. */
-static enum status read_from(struct restore_log *l, const struct log_source *source,
+static enum status read_from(struct restore_log *l, struct log_source *source,
                              uint64_t *first_behind, struct error *e)
 {
     enum status status = STATUS_NOT_FOUND;
-    for (size_t i = 0; i < source->names.count; i++) {
-        const struct segment_name *name = &source->names.names[i];
+    const struct segment_names *list = &source->names;
+    while (source->passed < list->count && list->names[source->passed].last < l->next)
+        source->passed++;
+    for (size_t i = source->passed; i < list->count; i++) {
+        const struct segment_name *name = &list->names[i];
         if (name->first > l->next) {
             if (*first_behind == 0 || name->first < *first_behind)
                 *first_behind = name->first;
@@ -77,6 +89,8 @@ static enum status read_from(struct restore_log *l, const struct log_source *sou
         status = segment_read(l->disk, source->dir, name, &l->segment, e);
         if (status == STATUS_OK)
             return STATUS_OK;
+        if (status == STATUS_NOT_FOUND) /* it was listed, so this is not the log's end */
+            status = STATUS_CORRUPT;
     }
     return status;
 }

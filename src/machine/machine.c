@@ -60,14 +60,8 @@ enum status machine_check(struct keyspace *k, uint32_t level_max, struct error *
                                  "build knows %u: run the newer version", level, known);
 }
 
-struct machine *machine_new(const struct machine_options *options)
+static struct machine *create(const struct machine_options *options)
 {
-    CHECK(options->host->reply_begin != NULL);
-    CHECK(options->host->reply_end != NULL);
-    CHECK(options->host->exec.changed != NULL);
-    CHECK(options->host->exec.flushed != NULL);
-    CHECK(options->host->exec.local != NULL);
-    CHECK(options->host->waits != NULL);
     struct machine *m = xcalloc(1, sizeof(*m));
     m->options = *options;
     if (m->options.level_max == 0)
@@ -85,6 +79,38 @@ struct machine *machine_new(const struct machine_options *options)
     prng_seed(&m->local_chance, options->local_seed);
     machine_reload(m);
     return m;
+}
+
+struct machine *machine_new(const struct machine_options *options)
+{
+    CHECK(options->host->reply_begin != NULL);
+    CHECK(options->host->reply_end != NULL);
+    CHECK(options->host->exec.changed != NULL);
+    CHECK(options->host->exec.flushed != NULL);
+    CHECK(options->host->exec.local != NULL);
+    CHECK(options->host->waits != NULL);
+    return create(options);
+}
+
+static void ignore_change(void *context, const struct exec *x, const struct key_change *change)
+{
+    (void)context;
+    (void)x;
+    (void)change;
+}
+
+static void ignore_flush(void *context, const struct exec *x, int64_t db)
+{
+    (void)context;
+    (void)x;
+    (void)db;
+}
+
+struct machine *machine_new_without_clients(struct keyspace *k)
+{
+    static const struct machine_host host = {
+        .exec = {.changed = ignore_change, .flushed = ignore_flush}};
+    return create(&(struct machine_options){.keyspace = k, .self = UINT64_MAX, .host = &host});
 }
 
 void machine_free(struct machine *m)

@@ -53,6 +53,8 @@ struct machine_options {
  * over which machine_new() would panic. */
 enum status machine_check(struct keyspace *k, uint32_t level_max, struct error *e) MUST_CHECK;
 struct machine *machine_new(const struct machine_options *options);
+/* As on a node that no entry comes from: nobody reads replies or hears of effects. */
+struct machine *machine_new_without_clients(struct keyspace *k);
 void machine_free(struct machine *m);
 
 struct machine_entry {

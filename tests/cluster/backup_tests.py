@@ -310,6 +310,7 @@ def any_point_is_restored():
         oldest = os.path.join(series, "000001")
         as_text = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(points[2][1])) + ".%03dZ" % (points[2][1] % 1 * 1000)
         holds(3, oldest, "--archive", archive, "--to-index", str(points[3][0]))
+        holds(3, oldest, "--apply", "--archive", archive, "--to-index", str(points[3][0]))
         holds(0, series, "--archive", os.path.join(archive, "node-3"), "--to-index", str(points[0][0]))
         holds(1, oldest, "--archive", archive, "--to-time", str(int(points[1][1] * 1000)))
         holds(2, series, "--archive", archive, "--to-time", as_text)

@@ -1,5 +1,5 @@
 """grammar_tests.py -- every command with arguments drawn from its grammar in COMMAND DOCS: alone, in MULTI, taken back, and
-in scripts that read or write. No node may end or hang, and all must hold the same state, also after a replay.
+in scripts that read or write. No node may end or hang, and all must hold the same state, also after a replay or a restore.
 
 AVOW_GRAMMAR_SEED and AVOW_GRAMMAR_ROUNDS choose another or a longer run."""
 from __future__ import annotations
@@ -11,6 +11,7 @@ import socket
 from typing import Any
 
 from avow import Client, Cluster, Node
+from backup_tests import archived, backup, check
 from bulk_tests import check_sound
 from config_tests import refused
 from snapshot_tests import wait_for
@@ -138,7 +139,10 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
     chance = random.Random(SEED)
     with Cluster(3, namespaces=False, options=OPTIONS) as cluster:
         cluster.nodes[2].options = ["--cache-size", "1mb"]
+        archive, series = (os.path.join(cluster.directory, name) for name in ("archive", "series"))
+        cluster.nodes[0].options = ["--archive-dir", archive, "--archive-interval", "1"]
         cluster.form()
+        backup(cluster.nodes[0], series)
         cluster.nodes[0].call("CONFIG", "SET", "apply-bytes-max", "1800kb")
         cluster.nodes[0].call("ACL", "SETUSER", "limited", "on", "nopass", "+@all", "~*:0", "%R~*:1", "~written", "&a", "db=0")
         client = send(cluster.nodes[0], [])
@@ -171,7 +175,12 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
         cluster.nodes[1].kill()
         cluster.nodes[1].start()
         cluster.wait_writable(120)
-        cluster.check_equal()
+        index, digest = cluster.check_equal()
+        archived(cluster.nodes[0], index)
+        restored = os.path.join(cluster.directory, "restored")
+        check("restore", series, restored, "--archive", archive, "--to-index", str(index), "--apply")
+        assert "digest " + digest.decode() in check("info", restored)
+        assert "sound" in check("verify", restored)
         cluster.check_logs()
         check_sound(cluster.nodes[0])  # or no node could join by a snapshot
 

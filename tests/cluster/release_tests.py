@@ -57,8 +57,9 @@ def what_earlier_releases_wrote_opens_whole() -> None:
             backups = os.path.join(kept, "backups")
             with Restored(backups) as node:
                 expect(node, older, "backup")
-            with Restored(backups, "--archive", os.path.join(kept, "archive")) as node:
-                expect(node, wanted, "backup and archive")
+            for options in ([], ["--apply"]):
+                with Restored(backups, "--archive", os.path.join(kept, "archive"), *options) as node:
+                    expect(node, wanted, "backup and archive %s" % options)
             shutil.copytree(os.path.join(kept, "node"), os.path.join(place.directory, "node"))
             check_directory(os.path.join(place.directory, "node"), wanted)
         print("    %s: %d keys and more" % (os.path.basename(archive), len(wanted)))

@@ -1,14 +1,18 @@
-/* test_restore.c -- a restore to a point in time where the log's clock made a step: avow-check says
- * what is ambiguous, and by which entry to choose. Clocks are as the archive has them. */
+/* test_restore.c -- avow-check on backups and archives that a cluster would take long to make:
+ * steps of the clock, many nodes, long logs, damage. Clocks are as the archive has them. */
 
 #include "test.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
+#include "keyspace/cache.h"
+#include "keyspace/keyspace.h"
 #include "kv/backup_set.h"
+#include "kv/kv.h"
 #include "kv/segment.h"
 #include "kv_place.h"
+#include "machine/entry.h"
 #include "node/members.h"
 
 #define CLUSTER 0xfeedu
@@ -17,6 +21,7 @@
 #define NOON_MS (UINT64_C(1766491200) * MS) /* 2025-12-23T12:00:00Z */
 #define YEAR_S (UINT64_C(365) * 24 * 3600)
 #define POINT_S 10
+#define RESTART UINT64_MAX /* in place of a clock: the first entry that a started node archives */
 
 struct scene {
     struct place place;
@@ -33,6 +38,49 @@ static const char *path_of(const struct scene *s, const char *name)
     return paths[next];
 }
 
+static bool next_row(void *cut, struct kv_row *row)
+{
+    return cache_cut_next(cut, row);
+}
+
+/* In checkpoint/, with the entries up to STATE_INDEX applied. */
+static void make_state(const struct scene *s)
+{
+    static const uint8_t hash_key[SIPHASH_KEY_SIZE];
+    const struct kv_options options = {.path = path_of(s, "node"), .create_if_missing = true};
+    struct kv *kv;
+    MUST(kv_open(s->place.disk, &options, &kv, error));
+    struct cache *cache = cache_new(kv, 1 << 20);
+    struct keyspace *k = keyspace_open(cache, hash_key);
+    for (uint64_t index = 1; index <= STATE_INDEX; index++) {
+        keyspace_entry_begin(k, index, 1, NOON_MS);
+        keyspace_entry_end(k);
+    }
+    struct cache_cut *cut = cache_cut(cache);
+    MUST(kv_ingest(kv, &(struct kv_ingest){.next = next_row, .context = cut}, error));
+    cache_clean(cache, cut);
+    keyspace_close(k);
+    cache_free(cache);
+    MUST(kv_checkpoint(kv, path_of(s, "checkpoint"), error));
+    kv_close(kv);
+}
+
+static void copy_state(const struct scene *s, struct backup_writer *w)
+{
+    struct buf names = {0};
+    MUST(disk_list(s->place.disk, path_of(s, "checkpoint"), &names, error));
+    const char *name = (const char *)buf_data(&names), *end = name + names.size;
+    for (; name < end; name += strlen(name) + 1) {
+        char from[DISK_PATH_MAX], to[DISK_PATH_MAX];
+        MUST(disk_join(from, path_of(s, "checkpoint"), name, error));
+        MUST(disk_join(to, "state", name, error));
+        MUST(backup_file_begin(w, to, from, error));
+        for (bool done = false; !done;)
+            MUST(backup_file_step(w, 1 << 20, &done, error));
+    }
+    buf_clear(&names);
+}
+
 static void make_backup(const struct scene *s)
 {
     struct backup_writer w = {
@@ -44,6 +92,7 @@ static void make_backup(const struct scene *s)
     node_set_add(&members.config.incoming, 1);
     members_encode(&members, &w.manifest.config);
     MUST(backup_open(&w, path_of(s, "series"), path_of(s, "node"), error));
+    copy_state(s, &w);
     MUST(backup_commit(&w, error));
     backup_end(&w, true);
 }
@@ -55,27 +104,44 @@ static void scene_open(struct scene *s, const uint64_t *clocks_s, size_t count)
     MUST(disk_resolve(s->place.disk, s->place.dir, s->root, error));
     MUST(disk_make_dir(s->place.disk, path_of(s, "node"), error));
     MUST(disk_make_dir(s->place.disk, path_of(s, "archive"), error));
+    make_state(s);
     make_backup(s);
     struct segment_writer w = {0};
     segment_begin(&w, CLUSTER, STATE_INDEX + 1);
     for (size_t i = 0; i < count; i++) {
         const struct log_entry entry = {1, RAFT_DATA, BYTES("not looked at")};
-        segment_add(&w, &entry, NOON_MS + clocks_s[i] * MS);
+        if (clocks_s[i] == RESTART)
+            segment_add(&w, &(struct log_entry){1, RAFT_NOOP, BYTES_NONE}, 0);
+        else
+            segment_add(&w, &entry, NOON_MS + clocks_s[i] * MS);
     }
-    MUST(segment_write(&w, s->place.disk, path_of(s, "archive"), error));
+    if (count > 0)
+        MUST(segment_write(&w, s->place.disk, path_of(s, "archive"), error));
     segment_writer_clear(&w);
 }
 
 /* Its exit status. */
+static int run(struct scene *s, const char *command)
+{
+    FILE *f = popen(command, "r");
+    assert_non_null(f);
+    s->said[fread(s->said, 1, sizeof(s->said) - 1, f)] = '\0';
+    return pclose(f);
+}
+
+static int verify(struct scene *s, const char *name)
+{
+    char command[2 * DISK_PATH_MAX];
+    snprintf(command, sizeof(command), "./avow-check verify '%s' 2>&1", path_of(s, name));
+    return run(s, command);
+}
+
 static int restore(struct scene *s, const char *to, const char *options)
 {
     char command[4 * DISK_PATH_MAX];
     snprintf(command, sizeof(command), "./avow-check restore '%s' '%s' --archive '%s' %s 2>&1",
              path_of(s, "series"), path_of(s, to), path_of(s, "archive"), options);
-    FILE *f = popen(command, "r");
-    assert_non_null(f);
-    s->said[fread(s->said, 1, sizeof(s->said) - 1, f)] = '\0';
-    return pclose(f);
+    return run(s, command);
 }
 
 static int restore_to_the_point(struct scene *s, const char *to)
@@ -138,12 +204,103 @@ static void a_time_that_was_there_twice_is_refused_and_the_index_offered(void **
     place_close(&s.place);
 }
 
+static void a_restart_is_no_step_of_the_clock(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1, 2, RESTART, 3600, RESTART, 3601};
+    struct scene s;
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    assert_int_equal(restore_to_the_point(&s, "a"), 0);
+    says(&s, "entries up to 13, clock 2025-12-23T12:00:02.000Z");
+    place_close(&s.place);
+}
+
+static void an_archive_may_have_seen_many_nodes(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    struct scene s;
+    struct segment_writer w = {0};
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    for (unsigned node = 1; node <= 100; node++) {
+        char name[32];
+        snprintf(name, sizeof(name), "archive/node-%u", node);
+        MUST(disk_make_dir(s.place.disk, path_of(&s, name), error));
+        segment_begin(&w, CLUSTER, STATE_INDEX + 1 + node);
+        segment_add(&w, &(struct log_entry){1, RAFT_NOOP, BYTES_NONE}, 0);
+        MUST(segment_write(&w, s.place.disk, path_of(&s, name), error));
+    }
+    segment_writer_clear(&w);
+    assert_int_equal(restore(&s, "a", ""), 0);
+    says(&s, "entries up to 111,");
+    place_close(&s.place);
+}
+
+static void a_segment_that_cannot_be_opened_is_not_the_end(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    struct scene s;
+    char name[SEGMENT_NAME_SIZE], path[DISK_PATH_MAX];
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    segment_name_text(&(struct segment_name){CLUSTER, STATE_INDEX + 2, STATE_INDEX + 9}, name);
+    MUST(disk_join(path, path_of(&s, "archive"), name, error));
+    assert_int_equal(symlink("on a disk that is not mounted", path), 0);
+    assert_int_not_equal(restore(&s, "a", ""), 0);
+    says(&s, name);
+    place_close(&s.place);
+}
+
+#define LONG_ENTRIES 2200000 /* more than are left to a node */
+#define SEGMENT_ENTRIES 100000
+
+/* Each segment sets one key; its other entries are empty. */
+static void archive_long_log(const struct scene *s)
+{
+    struct segment_writer w = {0};
+    for (uint64_t first = 1; first <= LONG_ENTRIES; first += SEGMENT_ENTRIES) {
+        const struct bytes args[] = {BYTES("SET"), bytes_of(&first, sizeof(first)), BYTES("v")};
+        const struct entry_head head = {.format = ENTRY_FORMAT, .count = 1, .origin = 1, .boot = 1,
+                                        .batch = first, .clock_ms = NOON_MS};
+        struct buf request = {0}, payload = {0};
+        request_encode(&request,
+                       &(struct request){.kind = REQ_COMMAND, .args = args, .arg_count = 3});
+        entry_encode(&payload, &head, buf_bytes(&request));
+        segment_begin(&w, CLUSTER, first);
+        while (w.count < SEGMENT_ENTRIES - 1)
+            segment_add(&w, &(struct log_entry){1, RAFT_NOOP, BYTES_NONE}, NOON_MS);
+        segment_add(&w, &(struct log_entry){1, RAFT_DATA, buf_bytes(&payload)}, NOON_MS);
+        MUST(segment_write(&w, s->place.disk, path_of(s, "archive"), error));
+        buf_clear(&request);
+        buf_clear(&payload);
+    }
+    segment_writer_clear(&w);
+}
+
+static void a_log_that_is_too_long_for_a_node_is_applied(void **state)
+{
+    (void)state;
+    struct scene s;
+    scene_open(&s, NULL, 0);
+    archive_long_log(&s);
+    assert_int_equal(restore(&s, "a", ""), 0);
+    says(&s, "entries up to 2200000,");
+    assert_int_equal(verify(&s, "a"), 0);
+    says(&s, "log: 10001 entries");
+    says(&s, ": 22 keys");
+    place_close(&s.place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_point_between_two_entries_is_told_as_it_is),
         cmocka_unit_test(behind_a_step_ahead_there_may_be_more_of_that_time),
         cmocka_unit_test(a_time_that_was_there_twice_is_refused_and_the_index_offered),
+        cmocka_unit_test(a_restart_is_no_step_of_the_clock),
+        cmocka_unit_test(an_archive_may_have_seen_many_nodes),
+        cmocka_unit_test(a_segment_that_cannot_be_opened_is_not_the_end),
+        cmocka_unit_test(a_log_that_is_too_long_for_a_node_is_applied),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
