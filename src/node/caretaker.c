@@ -188,13 +188,6 @@ static const struct members *settled_members(struct consensus *c)
     return members_log_at(&c->said, c->config_index);
 }
 
-static bool was_removed(const struct members *m, raft_node node)
-{
-    struct raft_set all;
-    config_nodes(&m->config, &all);
-    return node < m->next_node && !node_set_has(&all, node);
-}
-
 static void tell_removed(struct consensus *c, raft_node node, const struct members *said)
 {
     buf_reset(&c->scratch);
@@ -212,7 +205,7 @@ static void see_off_guests(struct consensus *c)
     for (uint32_t i = c->guests.count; i > 0; i--) {
         const raft_node node = c->guests.node[i - 1];
         struct peer *p = peer_find(c, node);
-        if (p == NULL || said == NULL || !was_removed(said, node))
+        if (p == NULL || said == NULL || !members_removed(said, node))
             continue;
         if (p->guest_us == 0)
             p->guest_us = c->now_us;
@@ -230,7 +223,7 @@ static void see_off_guests(struct consensus *c)
 void caretaker_removed(struct consensus *c, const struct wire_removed *removed)
 {
     const raft_node self = c->identity.node_id;
-    if (c->is_removed || removed->node != self || !was_removed(&removed->members, self))
+    if (c->is_removed || removed->node != self || !members_removed(&removed->members, self))
         return;
     c->is_removed = true;
     c->status_due = true;

@@ -43,9 +43,25 @@ void learn_members(struct consensus *c, const struct members *m)
     c->next_node = MAX(c->next_node, m->next_node);
 }
 
+/* A start and a newcomer pass all configurations of a log, which may name more nodes than the book
+ * holds. */
+static void forget_removed(struct consensus *c, const struct members *committed)
+{
+    struct raft_set now;
+    config_nodes(&c->config, &now);
+    for (uint32_t i = c->book.count; i > 0; i--) {
+        const raft_node node = c->book.entries[i - 1].node;
+        const bool is_in_use = node == c->identity.node_id || node == c->leader ||
+                               node_set_has(&now, node) || node_set_has(&c->guests, node);
+        if (members_removed(committed, node) && !is_in_use)
+            book_forget(&c->book, node);
+    }
+}
+
 void members_said(struct consensus *c, raft_index index, const struct members *m)
 {
     members_log_append(&c->said, index, m);
+    forget_removed(c, &c->said.at[0].members);
     learn_members(c, m);
 }
 

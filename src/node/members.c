@@ -121,6 +121,13 @@ void config_nodes(const struct raft_config *c, struct raft_set *all)
             insert_sorted(all, sets[s]->node[i]);
 }
 
+bool members_removed(const struct members *m, raft_node node)
+{
+    struct raft_set all;
+    config_nodes(&m->config, &all);
+    return node < m->next_node && !node_set_has(&all, node);
+}
+
 /* --- payload ---------------------------------------------------------------------------------- */
 
 static unsigned roles_of(const struct members *m, raft_node node)

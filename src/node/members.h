@@ -26,7 +26,7 @@ struct address_entry {
     struct peer_address address;
 };
 
-/* Addresses by node. A full book drops the entry of a node that is in no config. */
+/* Addresses by node. A full book takes no more: its owner forgets the nodes that are gone. */
 struct address_book {
     struct address_entry entries[BOOK_MAX];
     uint32_t count;
@@ -66,6 +66,8 @@ void node_set_add(struct raft_set *s, raft_node node); /* CHECKs for room */
 void node_set_remove(struct raft_set *s, raft_node node);
 /* All nodes of c, each once, rising. */
 void config_nodes(const struct raft_config *c, struct raft_set *all);
+/* Its id is used up, and it is no member: for ever, if m is committed. */
+bool members_removed(const struct members *m, raft_node node);
 static inline bool config_is_joint(const struct raft_config *c) { return c->outgoing.count > 0; }
 
 /* Of m->book and m->spares what concerns m->config is written; who has no address gets an empty

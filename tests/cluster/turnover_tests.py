@@ -1,0 +1,50 @@
+"""turnover_tests.py -- more nodes come and go than any table of a node has places. AVOW_TURNOVER sets how many."""
+from __future__ import annotations
+
+import contextlib
+import os
+
+from avow import Client, Cluster, Node
+from snapshot_tests import wait_for
+
+ROUNDS = int(os.environ.get("AVOW_TURNOVER", "36"))
+
+
+def check_neighbours(new: Node, old: Node) -> None:
+    """Messages reach the new node's clients, and the old one knows its address."""
+    with contextlib.closing(Client(new.address, 30)) as client:
+        client.send("BLPOP", "queue", 0)
+        old.call("RPUSH", "queue", "job")
+        assert client.receive() == [b"queue", b"job"]
+        client.call("SUBSCRIBE", "news")
+        wait_for("the subscriber is not known", lambda: old.call("PUBLISH", "news", "hello") == 1, 10)
+        assert client.receive() == [b"message", b"news", b"hello"]
+    wait_for("the address is not known", lambda: b":%d@" % new.port in old.call("CLUSTER", "NODES"), 10)
+
+
+def nodes_find_each_other_after_many_replacements() -> None:
+    """So little is written that the log keeps every configuration."""
+    with Cluster(4, namespaces=False, steady_disk=True, options=["--cluster-enabled", "yes"]) as cluster:
+        cluster.form()
+        founder, *others = cluster.nodes
+        for i in range(ROUNDS):
+            node = others[i % len(others)]
+            assert founder.call("RAFT", "REMOVE", node.info("raft")["raft_node_id"]) == b"OK"
+            node.kill()
+            node.wipe()
+            node.start()
+            cluster.add(node)
+            cluster.wait_writable()
+            check_neighbours(node, founder)
+        for node in cluster.nodes:
+            node.kill()
+        for node in others:
+            node.start()
+        cluster.wait_writable(nodes=others)
+        founder.start()
+        cluster.wait_writable()
+        cluster.check_equal()
+        cluster.check_logs()
+
+
+TESTS = [nodes_find_each_other_after_many_replacements]
