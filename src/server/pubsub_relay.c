@@ -124,7 +124,7 @@ static bool read_count(struct server *s, uint64_t node, struct reader *r)
 static void tell_all(struct server *s)
 {
     pubsub_tell_all(s);
-    s->http_book.is_news = true;
+    s->http_book.is_news = s->http_book.has_port_news = true;
 }
 
 static void read_bytes(struct server *s, uint64_t node, struct bytes bytes)
@@ -140,6 +140,7 @@ static void read_bytes(struct server *s, uint64_t node, struct bytes bytes)
         case RELAYED_ASK_CLIENT: is_good = client_asked(s, node, &r); break;
         case RELAYED_CLIENT_ANSWER: is_good = client_answered(s, &r); break;
         case RELAYED_HTTP: is_good = http_book_told(s, node, &r); break;
+        case RELAYED_PORTS: is_good = http_book_ports_told(s, node, &r); break;
         default: is_good = false;
         }
     }

@@ -11,6 +11,7 @@ enum relayed_type {
     RELAYED_ASK_CLIENT,
     RELAYED_CLIENT_ANSWER,
     RELAYED_HTTP,
+    RELAYED_PORTS,
 };
 
 #endif

@@ -5,19 +5,24 @@
 
 #define PEER_PORT_ABOVE 10000 /* the port of clients, unless peer-port is set */
 
-/* Whoever asks over TLS is told where that is: as far above the other port as here. */
+static bool asks_over_tls(const struct server *s)
+{
+    return s->running != NULL && s->running->conn->stream.tls != NULL;
+}
+
+/* A port for TLS that was not told is taken to be as far above the other one as here. */
 static uint16_t as_asked(const struct server *s, uint16_t port)
 {
     const struct config *config = &s->config;
-    const bool over_tls = s->running != NULL && s->running->conn->stream.tls != NULL;
-    return over_tls && config->port != 0 && port != 0
+    return asks_over_tls(s) && config->port != 0 && port != 0
                ? (uint16_t)(port + config->tls_port - config->port) : port;
 }
 
 uint16_t member_client_port(const struct server *s, const struct member *m)
 {
-    if (m->node == node_id(s->node))
-        return as_asked(s, config_client_port(&s->config));
+    const struct client_ports ports = http_book_ports(s, m->node);
+    if (ports.usual != 0 || m->node == node_id(s->node))
+        return asks_over_tls(s) && ports.tls != 0 ? ports.tls : ports.usual;
     const uint16_t told = http_book_client_port(s, m->node);
     const uint16_t usual =
         m->address.port > PEER_PORT_ABOVE ? (uint16_t)(m->address.port - PEER_PORT_ABOVE) : 0;

@@ -47,13 +47,20 @@ static void reply_primary(struct server *s, struct exec *x, const struct cluster
     pair_number(x, "quorum", quorum(s));
 }
 
+/* Its port for clients answers SENTINEL, too. One that has told none is taken to have ours. */
+static uint16_t sentinel_port(const struct server *s, const struct cluster_node *n)
+{
+    const struct client_ports ports = http_book_ports(s, n->node);
+    const uint16_t port = ports.usual != 0 ? ports.sentinel : (uint16_t)s->config.sentinel_port;
+    return port != 0 ? port : n->port;
+}
+
 static void reply_other(struct server *s, struct exec *x, const struct cluster_node *n,
                         const struct cluster_node *leader)
 {
     const bool is_sentinel = arg_is(x, 1, "sentinels");
     char name[300];
-    const uint16_t port =
-        is_sentinel && s->config.sentinel_port != 0 ? (uint16_t)s->config.sentinel_port : n->port;
+    const uint16_t port = is_sentinel ? sentinel_port(s, n) : n->port;
     snprintf(name, sizeof(name), "%s:%u", n->host, port);
     reply_map(x, is_sentinel ? 6 : 9);
     pair(x, "name", name);
@@ -86,15 +93,30 @@ static void finish_others(struct server *s, struct exec *x, const struct cluster
     reply_array_end(x, begun, told);
 }
 
+/* Where c has reached this node, without port and brackets. */
+static void local_host(const struct conn *c, char host[static HOST_MAX])
+{
+    const char *address = c->local_address, *colon = strrchr(address, ':');
+    const int brackets = *address == '[';
+    if (colon == NULL || c->is_unix)
+        strcpy(host, "127.0.0.1");
+    else
+        snprintf(host, HOST_MAX, "%.*s", (int)(colon - address) - 2 * brackets, address + brackets);
+}
+
 static void finish_sentinel(struct server *s, struct conn *c, struct exec *x)
 {
-    (void)c;
+    char own_host[HOST_MAX];
     struct cluster_node nodes[RAFT_NODES_MAX];
     const uint32_t count = cluster_nodes(s, nodes);
     if (count == 0) {
         raft_not_in_a_cluster(x);
         return;
     }
+    local_host(c, own_host);
+    for (uint32_t i = 0; i < count; i++) /* only clients of Redis Cluster know what "" means */
+        if (nodes[i].is_self && *nodes[i].host == '\0')
+            nodes[i].host = own_host;
     if (arg_is(x, 1, "get-master-addr-by-name")) {
         reply_array(x, 2);
         reply_bulk_string(x, nodes[0].host);

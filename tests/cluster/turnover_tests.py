@@ -19,12 +19,14 @@ def check_neighbours(new: Node, old: Node) -> None:
         client.call("SUBSCRIBE", "news")
         wait_for("the subscriber is not known", lambda: old.call("PUBLISH", "news", "hello") == 1, 10)
         assert client.receive() == [b"message", b"news", b"hello"]
-    wait_for("the address is not known", lambda: b":%d@" % new.port in old.call("CLUSTER", "NODES"), 10)
+    wait_for("the address is not known", lambda: b":%d@" % new.number in old.call("CLUSTER", "NODES"), 10)
 
 
 def nodes_find_each_other_after_many_replacements() -> None:
     """So little is written that the log keeps every configuration."""
     with Cluster(4, namespaces=False, steady_disk=True, options=["--cluster-enabled", "yes"]) as cluster:
+        for node in cluster.nodes:
+            node.options = ["--announce-port", str(node.number)]  # none that others could guess
         cluster.form()
         founder, *others = cluster.nodes
         for i in range(ROUNDS):

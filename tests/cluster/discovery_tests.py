@@ -1,0 +1,52 @@
+"""discovery_tests.py -- the addresses that clients of Redis Cluster and of Sentinel are given are those of the nodes."""
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from avow import Cluster, Node, free_ports
+from snapshot_tests import wait_for
+from tls_tests import Secure, certificate
+
+
+def sentinel_list(node: Node, kind: str) -> list[dict[bytes, Any]]:
+    return [dict(zip(told[::2], told[1::2])) for told in node.call("SENTINEL", kind, *(["any"] if kind != "MASTERS" else []))]
+
+
+def ports_in(cluster_nodes: str) -> set[int]:
+    return {int(port) for port in re.findall(r":(\d+)@", cluster_nodes)}
+
+
+def each_node_may_have_any_ports() -> None:
+    with Cluster(3, namespaces=False, options=["--cluster-enabled", "yes"]) as cluster:
+        tls = cluster.directory + "/tls"
+        secure = [Secure(cluster, node, tls) for node in reversed(cluster.nodes)]
+        peer_ports, sentinel_ports = (dict(zip(cluster.nodes, free_ports(3))) for _ in range(2))
+        for node in cluster.nodes:
+            node.options += ["--peer-port", str(peer_ports[node]), "--sentinel-port", str(sentinel_ports[node])]
+            node.start()
+        cluster.wait_writable(nodes=cluster.nodes[:1])
+        for node in cluster.nodes[1:]:
+            assert cluster.nodes[0].call("RAFT", "ADD", "%s:%d" % (node.host, peer_ports[node])) == b"OK"
+        cluster.restart_often(cluster.nodes[2], 1)
+        ports = {node.port for node in cluster.nodes}
+        wait_for("wrong ports", lambda: all(ports_in(node.call("CLUSTER", "NODES").decode()) == ports for node in cluster.nodes), 10)
+        for asked in secure:
+            node = asked.node
+            assert {int(told[b"port"]) for kind in ("MASTERS", "REPLICAS") for told in sentinel_list(node, kind)} <= ports
+            assert {int(told[1]) for told in node.call("ROLE")[2]} == ports - {node.port}
+            assert {int(told[b"port"]) for told in sentinel_list(node, "SENTINELS")} == {*sentinel_ports.values()} - {sentinel_ports[node]}
+            assert ports_in(asked.cli(*certificate(tls), "CLUSTER", "NODES")) == {other.port for other in secure}
+        cluster.check_logs()
+
+
+def sentinel_names_a_node_that_announces_no_host() -> None:
+    """Alone, it has no peer to tell it its address."""
+    with Cluster(1, options=["--bind", "0.0.0.0", "--announce-host", ""]) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        assert node.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any") == [node.host.encode(), b"%d" % node.port]
+        assert sentinel_list(node, "MASTERS")[0][b"ip"] == node.host.encode()
+
+
+TESTS = [each_node_may_have_any_ports, sentinel_names_a_node_that_announces_no_host]
