@@ -69,7 +69,9 @@ struct conn *conn_new_stream(struct server *s, const struct stream *stream)
     size = sizeof(address);
     if (getsockname(fd, (struct sockaddr *)&address, &size) == 0)
         address_text(&address, c->local_address);
-    c->id = node_id(s->node) << 32 | ++s->next_conn;
+    do
+        c->id = node_id(s->node) << 32 | ++s->next_conn;
+    while (s->next_conn == 0 || conn_by_id(s, c->id) != NULL);
     c->created_ms = c->active_ms = s->now_ms;
     session_init(&c->session);
     subscriber_init(&c->subscriber);

@@ -117,7 +117,8 @@ struct server {
     struct intake intake;
     uint64_t unsent_bytes;       /* memory of all connections' replies (outlet.h) */
     struct conn *conns_by_id[CONNS_BY_ID];
-    uint64_t conn_count, next_conn;
+    uint64_t conn_count;
+    uint32_t next_conn; /* the lower half of a client id; it wraps */
     struct slot *free_slots;
     size_t free_slot_count;
     uint8_t *read_buffer;        /* CONN_READ_SIZE */

@@ -7,7 +7,8 @@
 #include "resp/resp_write.h"
 #include "server/server.h"
 
-#define EVICTIONS_PER_TURN 100 /* keys forgotten at once when the table is over its limit */
+#define EVICTIONS_PER_TURN 100 /* beside one for each new key, while the table is over its limit */
+#define SWEPT_IDS_MIN 64       /* a key with fewer readers keeps those that have left */
 
 struct tracked_key {
     struct dict_node node;
@@ -16,7 +17,7 @@ struct tracked_key {
     char name[];
 };
 
-/* A key that was changed under a prefix, and by whom last (0: by nobody of this node). */
+/* A key that was changed under a prefix, and by whom (0: by several, or nobody of this node). */
 struct changed_key {
     struct dict_node node;
     uint64_t by;
@@ -207,7 +208,21 @@ struct bytes *tracking_prefixes(const struct conn *c, size_t *count)
 
 /* --- reads ------------------------------------------------------------------------------------ */
 
-static void note_reader(struct tracking *t, struct tracked_key *key, uint64_t id)
+/* Room for as many ids again as stay, so that each new one pays for two looks at most. */
+static void make_room(struct server *s, struct tracked_key *key)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < key->count; i++)
+        if (key->count < SWEPT_IDS_MIN || conn_by_id(s, key->ids[i]) != NULL)
+            key->ids[kept++] = key->ids[i];
+    s->tracking.items -= key->count - kept;
+    key->count = kept;
+    key->capacity = MAX(2, 2 * kept);
+    key->ids = xrealloc(key->ids, key->capacity * sizeof(*key->ids));
+}
+
+/* Where id is, or belongs. */
+static uint32_t place_of(const struct tracked_key *key, uint64_t id)
 {
     uint32_t low = 0, high = key->count;
     while (low < high) {
@@ -217,20 +232,27 @@ static void note_reader(struct tracking *t, struct tracked_key *key, uint64_t id
         else
             high = middle;
     }
+    return low;
+}
+
+static void note_reader(struct server *s, struct tracked_key *key, uint64_t id)
+{
+    uint32_t low = place_of(key, id);
     if (low < key->count && key->ids[low] == id)
         return;
     if (key->count == key->capacity) {
-        key->capacity = MAX(2, 2 * key->capacity);
-        key->ids = xrealloc(key->ids, key->capacity * sizeof(*key->ids));
+        make_room(s, key);
+        low = place_of(key, id);
     }
     memmove(key->ids + low + 1, key->ids + low, (key->count - low) * sizeof(*key->ids));
     key->ids[low] = id;
     key->count++;
-    t->items++;
+    s->tracking.items++;
 }
 
-static void remember(struct tracking *t, struct bytes name, uint64_t id)
+static void remember(struct server *s, struct bytes name, uint64_t id)
 {
+    struct tracking *t = &s->tracking;
     struct dict_node *node = dict_find(&t->keys, name);
     if (node == NULL) {
         struct tracked_key *key = xcalloc(1, sizeof(*key) + name.size);
@@ -239,17 +261,18 @@ static void remember(struct tracking *t, struct bytes name, uint64_t id)
             memcpy(key->name, name.data, name.size);
         node = &key->node;
         dict_add(&t->keys, node);
+        t->new_keys++;
     }
-    note_reader(t, container_of(node, struct tracked_key, node), id);
+    note_reader(s, container_of(node, struct tracked_key, node), id);
 }
 
-static void remember_all(struct tracking *t, const struct exec *asked, uint64_t id)
+static void remember_all(struct server *s, const struct exec *asked, uint64_t id)
 {
     struct key_list keys;
     if (!keyspec_extract(asked, &keys))
         return;
     for (size_t i = 0; i < keys.count; i++)
-        remember(t, asked->args[keys.keys[i].position], id);
+        remember(s, asked->args[keys.keys[i].position], id);
 }
 
 void tracking_dispatched(struct conn *c, const char *name)
@@ -272,8 +295,8 @@ void tracking_begins(struct server *s, const struct exec *x)
      * that it did read, declared or not, as since 7.2. Once is enough: its changes are told at
      * its end. */
     if (x->in_script && !x->script_has_read)
-        remember_all(&s->tracking, x->script, c->id);
-    remember_all(&s->tracking, x, c->id);
+        remember_all(s, x->script, c->id);
+    remember_all(s, x, c->id);
 }
 
 /* --- telling ---------------------------------------------------------------------------------- */
@@ -338,10 +361,11 @@ static void note_changed(struct prefix *p, struct bytes name, uint64_t by)
         key->size = (uint32_t)name.size;
         if (name.size > 0)
             memcpy(key->name, name.data, name.size);
-        node = &key->node;
-        dict_add(&p->changed, node);
+        key->by = by;
+        dict_add(&p->changed, &key->node);
+    } else if (container_of(node, struct changed_key, node)->by != by) {
+        container_of(node, struct changed_key, node)->by = 0;
     }
-    container_of(node, struct changed_key, node)->by = by;
 }
 
 void tracking_changed(struct server *s, const struct exec *x, const struct key_change *change)
@@ -378,7 +402,7 @@ void tracking_flushed(struct server *s)
     }
 }
 
-/* The keys changed under p, but for those that the client not_by changed last (0: all). */
+/* The keys changed under p, but for those that the client not_by alone changed (0: all). */
 static size_t write_changed(const struct prefix *p, uint64_t not_by, struct buf *to)
 {
     size_t count = 0;
@@ -418,9 +442,10 @@ static void limit_keys(struct server *s)
 {
     struct tracking *t = &s->tracking;
     const uint64_t max = (uint64_t)s->config.tracking_table_max_keys;
-    size_t left = EVICTIONS_PER_TURN;
+    size_t left = EVICTIONS_PER_TURN + t->new_keys;
+    t->new_keys = 0;
     while (max > 0 && t->keys.count > max && left-- > 0) {
-        struct dict_node *node = dict_near(&t->keys, s->now_us * 2654435761u + left);
+        struct dict_node *node = dict_near(&t->keys, (s->now_us + left) * 2654435761u);
         invalidate(s, container_of(node, struct tracked_key, node), NULL);
     }
 }

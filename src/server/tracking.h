@@ -26,6 +26,7 @@ struct server;
 struct tracking {
     struct dict keys;             /* struct tracked_key */
     uint64_t items;               /* ids of all keys */
+    size_t new_keys;              /* since the last turn */
     struct prefix_index prefixes; /* struct prefix */
     struct queue due;             /* those under which keys were changed in this turn */
     uint64_t prefix_count, clients;

@@ -337,6 +337,61 @@ static void each_prefix_of_a_key_is_told_unless_it_went_meanwhile(void **state)
     close(all.client);
 }
 
+static void the_limit_holds_however_many_keys_a_turn_reads(void **state)
+{
+    struct world *w = *state;
+    expect(w, "CLIENT TRACKING ON\r\n", "+OK\r\n");
+    w->server->config.tracking_table_max_keys = 10;
+    for (uint32_t key = 1; key <= 3000; key++) {
+        struct exec x = exec_of(w, "get", w->conn);
+        x.args = (struct bytes[]){BYTES("get"), bytes_of(&key, sizeof(key))};
+        server_shard_host.exec.begins(w->server, &x);
+        if (key % 1000 == 0)
+            tracking_turn(w->server);
+    }
+    assert_int_equal(w->server->tracking.keys.count, 10);
+}
+
+static void a_key_that_never_changes_forgets_readers_who_left(void **state)
+{
+    struct world *w = *state;
+    start(w, "");
+    run_read(w, w->conn);
+    for (int i = 0; i < 500; i++) {
+        struct other other = take_second(w);
+        start(w, "");
+        run_read(w, w->conn);
+        conn_close(w->conn, "it has what it came for");
+        swap(w, &other);
+        close(other.client);
+    }
+    assert_in_range(w->server->tracking.items, 1, 64);
+    change(w, NULL, "k");
+    assert_string_equal(received(w), INVALIDATE_K);
+    assert_int_equal(w->server->tracking.items, 0);
+}
+
+static void an_own_change_does_not_hide_that_of_another_client(void **state)
+{
+    struct world *w = *state;
+    start(w, "BCAST NOLOOP");
+    change(w, NULL, "k");
+    change(w, w->conn, "k");
+    tracking_turn(w->server);
+    assert_string_equal(received(w), INVALIDATE_K);
+}
+
+static void client_ids_stay_apart_after_four_billion_connections(void **state)
+{
+    struct world *w = *state;
+    const uint64_t first_id = w->conn->id;
+    assert_int_equal((uint32_t)first_id, 1);
+    w->server->next_conn = UINT32_MAX;
+    const struct other first = take_second(w);
+    assert_int_equal(w->conn->id, first_id + 1);
+    close(first.client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -354,6 +409,10 @@ int main(void)
         TEST(a_miss_is_told_by_reads_and_by_writes_that_look),
         TEST(the_first_overlap_in_the_order_given_is_named),
         TEST(each_prefix_of_a_key_is_told_unless_it_went_meanwhile),
+        TEST(the_limit_holds_however_many_keys_a_turn_reads),
+        TEST(a_key_that_never_changes_forgets_readers_who_left),
+        TEST(an_own_change_does_not_hide_that_of_another_client),
+        TEST(client_ids_stay_apart_after_four_billion_connections),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
