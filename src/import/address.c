@@ -63,8 +63,9 @@ enum status address_parse(const char *text, const char *secret, struct address *
                     "user or password of the address: too long, or a wrong %%XX");
     if (at != NULL)
         host = at + 1;
-    if (secret != NULL && a->password[0] == '\0')
-        snprintf(a->password, sizeof(a->password), "%s", secret);
+    if (secret != NULL && a->password[0] == '\0' &&
+        snprintf(a->password, sizeof(a->password), "%s", secret) > ADDRESS_PASSWORD_MAX)
+        return fail(e, STATUS_INVALID, "the password has more than %d bytes", ADDRESS_PASSWORD_MAX);
     size_t size = strcspn(host, ":/");
     const char *behind = host + size;
     if (*host == '[') { /* IPv6 */

@@ -12,8 +12,11 @@ struct redisContext;
 struct redisReply;
 struct tunnel_options;
 
+/* As much as Redis takes before a login: hosted servers have tokens of some kilobytes. */
+#define ADDRESS_PASSWORD_MAX 16384
+
 struct address {
-    char host[256], user[128], password[256];
+    char host[256], user[128], password[ADDRESS_PASSWORD_MAX + 1];
     int port;
     int timeout_ms; /* for a connection and for each reply; 0: as long as most take */
     bool is_secure;

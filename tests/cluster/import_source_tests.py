@@ -2,12 +2,14 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
+from unittest import mock
 
 from avow import Client, Cluster, Skipped, free_ports
-from follow_tests import told_by, wait_until
+from follow_tests import is_connected, told_by, wait_until
 from import_tests import IMPORT, Source, run_import, sources, url_of
 
 AT_ONCE = ("--repl-diskless-sync-delay", "0", "--enable-debug-command", "yes")
@@ -141,5 +143,22 @@ def a_redis_cluster_is_copied_whole_or_that_is_told() -> None:
         assert node.call("MGET", "a", "b") == [b"1", b"1"]
 
 
-TESTS = [an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
+def long_passwords_are_sent_whole() -> None:
+    longest_masterauth, token = "p" * 512, "t" * 3000
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *AT_ONCE) as source:
+        cluster.form()
+        node, url, to = cluster.nodes[0], "redis://%s:%d" % source.address, ("--to", url_of(cluster))
+        source.client.call("SET", "a", 1)
+        source.client.call("ACL", "SETUSER", "default", ">" + longest_masterauth, ">" + token)
+        with mock.patch.dict(os.environ, REDISCLI_AUTH=token * 6):
+            assert "more than 16384 bytes" in run_import(url, *to, status=1)
+        with mock.patch.dict(os.environ, REDISCLI_AUTH=token):
+            run_import(url, *to)
+        assert node.call("GETDEL", "a") == b"1"
+        node.call("CONFIG", "SET", "masterauth", longest_masterauth)
+        node.call("REPLICAOF", *source.address)
+        wait_until(lambda: is_connected(node) and node.call("GET", "a") == b"1", "the password is not taken")
+
+
+TESTS = [long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
          a_server_without_the_data_is_not_copied_as_empty, a_redis_cluster_is_copied_whole_or_that_is_told]
