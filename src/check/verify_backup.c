@@ -1,12 +1,19 @@
-/* verify_backup.c -- reads every byte of a backup, or of all in a series, against its checksum. */
+/* verify_backup.c -- reads every byte of a backup, or of all in a series, against its checksum.
+ *
+ * Those checksums are of the bytes that the node read. Damage that its files had by then shows only
+ * in the rows, which are checked in the newest backup. */
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "base/panic.h"
 #include "check/check.h"
 #include "kv/backup_set.h"
+#include "kv/kv.h"
+#include "machine/entry.h"
+#include "machine/verify.h"
 
 void print_time_of(uint64_t ms)
 {
@@ -30,7 +37,51 @@ enum status backup_kind_of(const char *path, enum backup_kind *kind, struct erro
     return status;
 }
 
-static int verify_one(const char *path)
+/* The last backup of the series whose files were all sound; without files: none. */
+struct verified {
+    char path[DISK_PATH_MAX];
+    struct backup_manifest manifest;
+};
+
+static bool look_at(const char *backup, const struct backup_file *file, struct stat *about)
+{
+    char path[DISK_PATH_MAX];
+    return disk_join(path, backup, file->name, NULL) == STATUS_OK && stat(path, about) == 0;
+}
+
+/* A hard link to a file that was read for the same checksum. */
+static bool is_verified(const struct verified *last, const char *backup,
+                        const struct backup_file *file)
+{
+    const struct backup_file *known = backup_manifest_find(&last->manifest, file->name, file->size);
+    struct stat one, other;
+    return known != NULL && known->crc == file->crc && look_at(backup, file, &one) &&
+           look_at(last->path, file, &other) && one.st_nlink > 1 && one.st_dev == other.st_dev &&
+           one.st_ino == other.st_ino;
+}
+
+static int verify_rows(const char *backup, const struct backup_manifest *m)
+{
+    char path[DISK_PATH_MAX];
+    struct kv *state = NULL;
+    struct error e;
+    if (config_level(buf_bytes(&m->config)) > FEATURE_LEVEL_MAX) {
+        printf("note: %s is of a newer version: its rows are not checked\n", backup);
+        return 0;
+    }
+    enum status status = disk_join(path, backup, "state", &e);
+    if (status == STATUS_OK)
+        status = kv_open(disk_real(), &(struct kv_options){.path = path, .read_only = true}, &state,
+                         &e);
+    if (status == STATUS_OK)
+        status = machine_verify(state, m->hash_key, NULL, &e);
+    kv_close(state);
+    if (status != STATUS_OK)
+        printf("WRONG: the state as node %" PRIu64 " had it: %s\n", m->node, e.text);
+    return status != STATUS_OK;
+}
+
+static int verify_one(const char *path, struct verified *last, bool with_rows)
 {
     struct backup_manifest m;
     struct error e;
@@ -42,20 +93,27 @@ static int verify_one(const char *path)
     }
     for (uint32_t i = 0; i < m.count; i++) {
         bytes += m.files[i].size;
-        if (backup_take(disk_real(), path, &m.files[i], NULL, &e) == STATUS_OK)
+        if (is_verified(last, path, &m.files[i]) ||
+            backup_take(disk_real(), path, &m.files[i], NULL, &e) == STATUS_OK)
             continue;
         printf("WRONG: %s\n", e.text);
         mistakes++;
     }
+    if (mistakes == 0 && with_rows)
+        mistakes = verify_rows(path, &m);
     printf("%s: cluster %016" PRIx64 ", node %" PRIu64 ", entries up to %" PRIu64
            " (state %" PRIu64 "), ", path, m.cluster, m.node, m.last_index, m.index);
     print_time_of(m.last_clock_ms);
     printf(", %u files, %" PRIu64 " bytes\n", m.count, bytes);
-    backup_manifest_clear(&m);
+    backup_manifest_clear(mistakes == 0 ? &last->manifest : &m);
+    if (mistakes == 0) {
+        snprintf(last->path, sizeof(last->path), "%s", path);
+        last->manifest = m;
+    }
     return mistakes;
 }
 
-static int verify_series(const char *dir)
+static int verify_series(const char *dir, struct verified *last)
 {
     struct buf numbers = {0};
     struct error e;
@@ -67,7 +125,7 @@ static int verify_series(const char *dir)
         uint64_t number;
         memcpy(&number, buf_data(&numbers) + i, sizeof(number));
         if (backup_path(dir, number, path, &e) == STATUS_OK)
-            mistakes += verify_one(path);
+            mistakes += verify_one(path, last, i + sizeof(number) == numbers.size);
     }
     if (numbers.size == 0) {
         printf("no backup is whole yet\n");
@@ -79,7 +137,10 @@ static int verify_series(const char *dir)
 
 int check_verify_backup(const char *path, enum backup_kind kind)
 {
-    const int mistakes = kind == BACKUP_ONE ? verify_one(path) : verify_series(path);
+    struct verified last = {0};
+    const int mistakes =
+        kind == BACKUP_ONE ? verify_one(path, &last, true) : verify_series(path, &last);
+    backup_manifest_clear(&last.manifest);
     if (mistakes == 0)
         printf("sound\n");
     else

@@ -140,6 +140,19 @@ enum status backup_manifest_read(struct disk *disk, const char *backup, struct b
     return status;
 }
 
+static int compare_name(const void *name, const void *file)
+{
+    return strcmp(name, ((const struct backup_file *)file)->name);
+}
+
+const struct backup_file *backup_manifest_find(const struct backup_manifest *m, const char *name,
+                                               uint64_t size)
+{
+    const struct backup_file *found =
+        m->count == 0 ? NULL : bsearch(name, m->files, m->count, sizeof(*m->files), compare_name);
+    return found != NULL && found->size == size ? found : NULL;
+}
+
 /* --- series ----------------------------------------------------------------------------------- */
 
 enum status backup_path(const char *dir, uint64_t number, char path[static DISK_PATH_MAX],

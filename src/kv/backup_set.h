@@ -47,6 +47,9 @@ bool backup_manifest_decode(struct bytes encoded, struct backup_manifest *m);
 /* NOT_FOUND: the directory has none, hence is no whole backup. */
 enum status backup_manifest_read(struct disk *disk, const char *backup, struct backup_manifest *m,
                                  struct error *e) MUST_CHECK;
+/* NULL: it has no file of that name and size. */
+const struct backup_file *backup_manifest_find(const struct backup_manifest *m, const char *name,
+                                               uint64_t size);
 
 /* The numbers of the whole backups of a series, rising, as uint64_t in *numbers. NOT_FOUND: dir is
  * no series. */

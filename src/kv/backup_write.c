@@ -151,21 +151,9 @@ static int by_name(const void *a, const void *b)
     return strcmp(((const struct backup_file *)a)->name, ((const struct backup_file *)b)->name);
 }
 
-static const struct backup_file *find_same(const struct backup_writer *w, const char *name,
-                                           uint64_t size)
-{
-    struct backup_file wanted;
-    if (w->previous.count == 0)
-        return NULL;
-    snprintf(wanted.name, sizeof(wanted.name), "%s", name);
-    const struct backup_file *found = bsearch(&wanted, w->previous.files, w->previous.count,
-                                              sizeof(wanted), by_name);
-    return found != NULL && found->size == size ? found : NULL;
-}
-
 uint64_t backup_cost(const struct backup_writer *w, const char *name, uint64_t size)
 {
-    return find_same(w, name, size) != NULL ? 0 : size;
+    return backup_manifest_find(&w->previous, name, size) != NULL ? 0 : size;
 }
 
 static enum status add_file(struct backup_writer *w, struct error *e)
@@ -193,7 +181,7 @@ enum status backup_file_begin(struct backup_writer *w, const char *name, const c
     w->position = 0;
     w->differs = false;
     const enum status status = disk_size(w->disk, from, &w->file.size, e);
-    w->same = status == STATUS_OK ? find_same(w, name, w->file.size) : NULL;
+    w->same = status == STATUS_OK ? backup_manifest_find(&w->previous, name, w->file.size) : NULL;
     return status;
 }
 

@@ -3,6 +3,7 @@
 
 #include "test.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -291,6 +292,47 @@ static void a_log_that_is_too_long_for_a_node_is_applied(void **state)
     place_close(&s.place);
 }
 
+/* The first bytes of the table file that matches: they are of its rows. */
+static void damage_rows(const struct scene *s, const char *tables)
+{
+    glob_t found;
+    assert_int_equal(glob(path_of(s, tables), 0, NULL, &found), 0);
+    MUST(disk_write(s->place.disk, found.gl_pathv[0], 4, BYTES("????"), error));
+    globfree(&found);
+}
+
+static void a_true_copy_of_a_damaged_state_is_not_sound(void **state)
+{
+    (void)state;
+    struct scene s;
+    scene_open(&s, NULL, 0);
+    damage_rows(&s, "checkpoint/*.sst");
+    make_backup(&s);
+    assert_int_equal(verify(&s, "series/000001"), 0);
+    assert_int_not_equal(verify(&s, "series"), 0);
+    says(&s, "WRONG: the state as node 1 had it");
+    assert_int_equal(access(path_of(&s, "series/000002/state/" KV_DAMAGE_FILE), F_OK), -1);
+    place_close(&s.place);
+}
+
+static void damage_is_named_in_each_backup_that_has_it(void **state)
+{
+    (void)state;
+    struct scene s;
+    scene_open(&s, NULL, 0);
+    make_backup(&s);
+    make_backup(&s);
+    assert_int_equal(verify(&s, "series"), 0);
+    const char *current = path_of(&s, "series/000002/state/CURRENT"); /* a link no more */
+    MUST(disk_replace(s.place.disk, current, BYTES("MANIFEST-999999\n"), error));
+    assert_int_not_equal(verify(&s, "series"), 0);
+    says(&s, "\n1 mistakes");
+    damage_rows(&s, "series/000001/state/*.sst");
+    assert_int_not_equal(verify(&s, "series"), 0);
+    says(&s, "\n4 mistakes");
+    place_close(&s.place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -301,6 +343,8 @@ int main(void)
         cmocka_unit_test(an_archive_may_have_seen_many_nodes),
         cmocka_unit_test(a_segment_that_cannot_be_opened_is_not_the_end),
         cmocka_unit_test(a_log_that_is_too_long_for_a_node_is_applied),
+        cmocka_unit_test(a_true_copy_of_a_damaged_state_is_not_sound),
+        cmocka_unit_test(damage_is_named_in_each_backup_that_has_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
