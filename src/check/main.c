@@ -2,6 +2,7 @@
 
 #define _GNU_SOURCE /* strptime(), timegm() */
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -56,22 +57,35 @@ static bool parse_number(const char *text, uint64_t *number)
     return *text >= '0' && *text <= '9' && *end == '\0';
 }
 
-/* "2026-11-29T01:02:03Z", with or without ".004" before the Z; or milliseconds. */
+/* Digits behind a decimal mark at *text, if there is one; what is finer than a ms is dropped. */
+static unsigned take_fraction_ms(const char **text)
+{
+    unsigned ms = 0;
+    if (**text != '.' && **text != ',')
+        return 0;
+    for (unsigned weight = 100; isdigit((unsigned char)*++*text); weight /= 10)
+        ms += weight * (unsigned)(**text - '0');
+    return ms;
+}
+
+/* RFC 3339, also as date -Ins and --rfc-3339 write it; or milliseconds. */
 static bool parse_time(const char *text, uint64_t *ms)
 {
-    struct tm utc = {0};
-    const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &utc);
+    struct tm told = {0};
+    const char *rest = strptime(text, "%Y-%m-%d", &told);
     if (rest == NULL)
         return parse_number(text, ms);
-    unsigned fraction = 0;
-    int size = 0;
-    if (*rest == '.' && (sscanf(rest, ".%3u%n", &fraction, &size) != 1 || size != 4))
+    rest = *rest == 'T' || *rest == ' ' ? strptime(rest + 1, "%H:%M:%S", &told) : NULL;
+    if (rest == NULL)
         return false;
-    const time_t seconds = timegm(&utc);
-    if (strcmp(rest + size, "Z") != 0 || seconds < 0)
-        return false;
-    *ms = (uint64_t)seconds * 1000 + fraction;
-    return true;
+    const unsigned fraction_ms = take_fraction_ms(&rest);
+    rest = strptime(rest, "%z", &told);
+    struct tm day = {.tm_year = told.tm_year, .tm_mon = told.tm_mon, .tm_mday = told.tm_mday};
+    const time_t seconds =
+        timegm(&day) + told.tm_hour * 3600 + told.tm_min * 60 + told.tm_sec - told.tm_gmtoff;
+    *ms = (uint64_t)seconds * 1000 + fraction_ms;
+    /* timegm() makes the 31st of November the 1st of December. */
+    return rest != NULL && *rest == '\0' && seconds >= 0 && day.tm_mday == told.tm_mday;
 }
 
 struct arguments {
@@ -140,7 +154,8 @@ static const char *parse_restore(int argc, char **argv, struct restore_options *
                 return "--to-index takes the number of an entry";
         } else if (strcmp(argv[i], "--to-time") == 0) {
             if (!parse_time(argv[++i], &o->to_time_ms) || o->to_time_ms == 0)
-                return "--to-time takes a time like 2026-11-29T01:02:03Z, or ms since 1970";
+                return "--to-time takes a time like 2026-11-29T01:02:03Z (or +01:00 for the "
+                       "Z), or ms since 1970";
         } else {
             return "there is no such option";
         }

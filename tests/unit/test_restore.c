@@ -27,7 +27,7 @@
 struct scene {
     struct place place;
     char root[DISK_PATH_MAX];
-    char said[2048]; /* what avow-check said last, on both outputs */
+    char said[8192]; /* what avow-check said last, on both outputs */
 };
 
 static const char *path_of(const struct scene *s, const char *name)
@@ -333,6 +333,31 @@ static void damage_is_named_in_each_backup_that_has_it(void **state)
     place_close(&s.place);
 }
 
+static void a_time_has_any_zone_and_a_day_that_exists(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1, 2, 3};
+    static const char *const right[] = {
+        "2025-12-23T12:00:02Z", "2025-12-23T12:00:02.9Z", "2025-12-23 13:00:02+01:00",
+        "2025-12-23T06:30:02,999999999-0530", "2025-12-24T01:00:02+13:00"};
+    static const char *const wrong[] = {"2026-11-31T12:00:00Z", "2025-12-23T12:00:02", "2025-12-23",
+                                        "2025-12-23T12:00:02.-01Z", "2025-12-23T12:00:02Zulu"};
+    char options[64];
+    struct scene s;
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    for (size_t i = 0; i < ARRAY_COUNT(right); i++) {
+        snprintf(options, sizeof(options), "--to-time '%s'", right[i]);
+        assert_int_equal(restore(&s, right[i], options), 0);
+        says(&s, "entries up to 12,");
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(wrong); i++) {
+        snprintf(options, sizeof(options), "--to-time '%s'", wrong[i]);
+        assert_int_not_equal(restore(&s, "a", options), 0);
+        says(&s, "--to-time takes");
+    }
+    place_close(&s.place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -345,6 +370,7 @@ int main(void)
         cmocka_unit_test(a_log_that_is_too_long_for_a_node_is_applied),
         cmocka_unit_test(a_true_copy_of_a_damaged_state_is_not_sound),
         cmocka_unit_test(damage_is_named_in_each_backup_that_has_it),
+        cmocka_unit_test(a_time_has_any_zone_and_a_day_that_exists),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
