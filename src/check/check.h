@@ -44,6 +44,7 @@ void describe_nodes(const struct node_dir *n, const struct raft_set *set, struct
 struct log_options {
     uint64_t from, count;
     bool json;
+    const char *archive; /* NULL: none */
 };
 
 /* What the program's words do. Each prints to standard output; the exit status is theirs. */
@@ -77,6 +78,8 @@ struct restore_options {
     bool applies;             /* the entries, however few; else those are left to the node */
 };
 int check_restore(const struct restore_options *options);
+/* The entries behind a backup, or the newest of a series. */
+int check_log_of_backup(const char *backup, const struct log_options *options);
 /* Whether path is a backup or a series: then verify means that. */
 enum backup_kind { BACKUP_NONE, BACKUP_ONE, BACKUP_SERIES };
 enum status backup_kind_of(const char *path, enum backup_kind *kind, struct error *e) MUST_CHECK;

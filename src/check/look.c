@@ -6,6 +6,7 @@
 
 #include "base/panic.h"
 #include "check/check.h"
+#include "check/restore_source.h"
 #include "machine/entry.h"
 #include "node/log_describe.h"
 #include "raft/types.h"
@@ -149,4 +150,35 @@ int check_log(struct node_dir *n, const struct log_options *options)
     }
     log_block_clear(&block);
     return 0;
+}
+
+static enum status print_archived(struct restore_log *log, const struct log_options *options,
+                                  struct error *e)
+{
+    for (uint64_t left = options->count; left > 0; left--) {
+        const struct segment_entry *found;
+        uint64_t first_behind;
+        const uint64_t index = log->next;
+        const enum status status = restore_log_next(log, &found, &first_behind, e);
+        if (status == STATUS_NOT_FOUND && first_behind != 0)
+            return fail(e, status, "entries %" PRIu64 " to %" PRIu64 " are missing; --from %" PRIu64
+                        " shows the rest", index, first_behind - 1, first_behind);
+        if (status != STATUS_OK)
+            return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+        (options->json ? print_json : print_line)(index, &found->entry);
+    }
+    return STATUS_OK;
+}
+
+int check_log_of_backup(const char *backup, const struct log_options *options)
+{
+    const struct restore_options wanted = {.backup = backup, .archive = options->archive};
+    struct restore_source source;
+    struct error e;
+    enum status status = restore_source_open(&source, &wanted, &e);
+    restore_log_seek(&source.log, options->from > 0 ? options->from : source.manifest.index + 1);
+    if (status == STATUS_OK)
+        status = print_archived(&source.log, options, &e);
+    restore_source_close(&source);
+    return status == STATUS_OK ? 0 : check_failed(&e);
 }

@@ -18,6 +18,8 @@ static const char help[] =
     "usage: avow-check info DIR                      who and how far the node of DIR is\n"
     "       avow-check log DIR [--from I] [--count N] [--json]\n"
     "                                                entries of its log, a line each\n"
+    "       avow-check log BACKUP --archive A [--from I] [--count N] [--json]\n"
+    "                                                those behind a backup, to find a point\n"
     "       avow-check verify DIR                    reads everything, every checksum; DIR may\n"
     "                                                be a backup, or a series of them\n"
     "       avow-check recover DIR --new-cluster [--yes]\n"
@@ -110,6 +112,10 @@ static const char *parse(int argc, char **argv, struct arguments *a)
         } else if (is_skip && strcmp(argv[i], "--term") == 0) {
             if (i + 1 == argc || !parse_number(argv[++i], &a->term) || a->term == 0)
                 return "--term takes a number";
+        } else if (strcmp(argv[1], "log") == 0 && strcmp(argv[i], "--archive") == 0) {
+            if (i + 1 == argc)
+                return "--archive takes a directory";
+            a->log.archive = argv[++i];
         } else if (strcmp(argv[i], "--json") == 0) {
             a->log.json = true;
         } else if (strcmp(argv[i], "--new-cluster") == 0) {
@@ -203,6 +209,8 @@ int main(int argc, char **argv)
     const char *wrong = parse(argc, argv, &a);
     if (wrong != NULL)
         return usage_error(wrong);
+    if (a.log.archive != NULL)
+        return check_log_of_backup(argv[2], &a.log);
     const bool is_recover = strcmp(argv[1], "recover") == 0;
     if (is_recover && !a.new_cluster)
         return usage_error("recover makes a new cluster: say so with --new-cluster");

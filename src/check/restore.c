@@ -17,7 +17,6 @@
 #include "base/prng.h"
 #include "check/applier.h"
 #include "check/check.h"
-#include "check/restore_log.h"
 #include "check/restore_point.h"
 #include "kv/backup_set.h"
 #include "machine/entry.h"
@@ -32,10 +31,9 @@
 struct restore {
     const struct restore_options *o;
     struct disk *disk;
-    char backup[DISK_PATH_MAX], part[DISK_PATH_MAX];
+    char part[DISK_PATH_MAX];
     bool is_there; /* the directory; it may be a file system of its own */
-    struct backup_manifest manifest;
-    struct restore_log source;
+    struct restore_source from;
     struct restore_point point;
     struct applier *applier; /* NULL: the node applies the entries */
     uint64_t progress_us;    /* when it is told next */
@@ -49,61 +47,6 @@ struct restore {
     size_t entry_count, config_count;
     struct buf memory;
 };
-
-/* --- which backup ----------------------------------------------------------------------------- */
-
-static bool will_do(const struct restore_options *o, const struct backup_manifest *m)
-{
-    return (o->to_index == 0 || m->index <= o->to_index) &&
-           (o->to_time_ms == 0 || m->clock_ms <= o->to_time_ms);
-}
-
-static enum status too_late(const struct restore *r, struct error *e)
-{
-    return fail(e, STATUS_INVALID, "the point lies before the backup, whose state is that of entry "
-                "%" PRIu64 ", clock %" PRIu64 " ms: use an older backup", r->manifest.index,
-                r->manifest.clock_ms);
-}
-
-/* The newest of the series that does not lie behind the point. One that is damaged is said so, not
- * passed over. */
-static enum status choose(struct restore *r, struct error *e)
-{
-    struct buf numbers = {0};
-    enum status status = backup_list(r->disk, r->o->backup, &numbers, e);
-    size_t left = numbers.size / sizeof(uint64_t);
-    if (status == STATUS_OK && left == 0)
-        status = fail(e, STATUS_NOT_FOUND, "%.200s: no backup is whole yet", r->o->backup);
-    for (; status == STATUS_OK && left > 0; left--) {
-        uint64_t number;
-        memcpy(&number, buf_data(&numbers) + (left - 1) * sizeof(number), sizeof(number));
-        backup_manifest_clear(&r->manifest);
-        status = backup_path(r->o->backup, number, r->backup, e);
-        if (status == STATUS_OK)
-            status = backup_manifest_read(r->disk, r->backup, &r->manifest, e);
-        if (status != STATUS_OK || will_do(r->o, &r->manifest))
-            break;
-    }
-    buf_clear(&numbers);
-    return status == STATUS_OK && left == 0 ? too_late(r, e) : status;
-}
-
-static enum status find_backup(struct restore *r, struct error *e)
-{
-    if (strlen(r->o->backup) >= sizeof(r->backup))
-        return fail(e, STATUS_INVALID, "the path %.100s is too long", r->o->backup);
-    strcpy(r->backup, r->o->backup);
-    enum status status = backup_manifest_read(r->disk, r->backup, &r->manifest, e);
-    if (status == STATUS_OK && !will_do(r->o, &r->manifest))
-        return too_late(r, e);
-    if (status != STATUS_NOT_FOUND)
-        return status;
-    status = choose(r, e);
-    if (status == STATUS_NOT_FOUND)
-        return fail(e, status, "%.200s is neither a backup nor a series that has one",
-                    r->o->backup);
-    return status;
-}
 
 /* --- the state -------------------------------------------------------------------------------- */
 
@@ -141,13 +84,13 @@ static enum status take_files(struct restore *r, struct error *e)
 {
     enum status status = STATUS_OK;
     char path[DISK_PATH_MAX], name[BACKUP_NAME_MAX + 16];
-    for (uint32_t i = 0; status == STATUS_OK && i < r->manifest.count; i++) {
-        const struct backup_file *file = &r->manifest.files[i];
+    for (uint32_t i = 0; status == STATUS_OK && i < r->from.manifest.count; i++) {
+        const struct backup_file *file = &r->from.manifest.files[i];
         const bool is_state = strncmp(file->name, "state/", 6) == 0;
         snprintf(name, sizeof(name), "state/1/%s", file->name + (is_state ? 6 : 0));
         status = disk_join(path, r->part, name, e);
         if (status == STATUS_OK)
-            status = backup_take(r->disk, r->backup, file, is_state ? path : NULL, e);
+            status = backup_take(r->disk, r->from.backup, file, is_state ? path : NULL, e);
     }
     if (status == STATUS_OK)
         status = disk_join(path, r->part, "state/CURRENT", e);
@@ -159,7 +102,7 @@ static enum status take_files(struct restore *r, struct error *e)
 static enum status open_log(struct restore *r, struct error *e)
 {
     const struct log_store_options options = {.disk = r->disk, .dir = r->part};
-    const struct backup_manifest *m = &r->manifest;
+    const struct backup_manifest *m = &r->from.manifest;
     struct log_identity identity = {.node_id = m->node};
     struct log_recovered recovered = {0};
     prng_secret(identity.cluster_id, sizeof(identity.cluster_id));
@@ -237,7 +180,7 @@ static void tell_progress(struct restore *r)
         return;
     r->progress_us = now_us + PROGRESS_US;
     fprintf(stderr, "avow-check: %" PRIu64 " of %" PRIu64 " entries applied\n",
-            r->index - r->manifest.index, r->point.index - r->manifest.index);
+            r->index - r->from.manifest.index, r->point.index - r->from.manifest.index);
 }
 
 static enum status take_entries(struct restore *r, uint64_t last, struct error *e)
@@ -248,7 +191,7 @@ static enum status take_entries(struct restore *r, uint64_t last, struct error *
         uint64_t first_behind;
         if (r->applier != NULL)
             tell_progress(r);
-        status = restore_log_next(&r->source, &found, &first_behind, e);
+        status = restore_log_next(&r->from.log, &found, &first_behind, e);
         if (status == STATUS_OK)
             status = take_entry(r, &found->entry, e);
     }
@@ -257,15 +200,15 @@ static enum status take_entries(struct restore *r, uint64_t last, struct error *
 
 static enum status take_log(struct restore *r, struct error *e)
 {
-    const uint64_t count = r->point.index - r->manifest.index;
+    const uint64_t count = r->point.index - r->from.manifest.index;
     const bool applies = r->o->applies || count > UNAPPLIED_MAX;
     const uint64_t kept = applies ? MIN(count, APPLIED_KEPT) : count;
-    r->index = r->manifest.index;
-    r->term = r->manifest.term;
+    r->index = r->from.manifest.index;
+    r->term = r->from.manifest.term;
     r->progress_us = clock_boot_us() + PROGRESS_US;
-    restore_log_seek(&r->source, r->index + 1);
+    restore_log_seek(&r->from.log, r->index + 1);
     enum status status =
-        applies ? applier_open(r->part, r->manifest.hash_key, &r->applier, e) : STATUS_OK;
+        applies ? applier_open(r->part, r->from.manifest.hash_key, &r->applier, e) : STATUS_OK;
     if (status == STATUS_OK)
         status = take_entries(r, r->point.index - kept, e);
     if (status == STATUS_OK)
@@ -276,18 +219,6 @@ static enum status take_log(struct restore *r, struct error *e)
         status = applier_sync(r->applier, e);
     applier_close(r->applier);
     r->applier = NULL;
-    return status;
-}
-
-static enum status open_sources(struct restore *r, struct error *e)
-{
-    char path[DISK_PATH_MAX];
-    r->source = (struct restore_log){.disk = r->disk, .cluster = r->manifest.cluster};
-    enum status status = disk_join(path, r->backup, "log", e);
-    if (status == STATUS_OK)
-        status = restore_log_open(&r->source, path, e);
-    if (status == STATUS_OK && r->o->archive != NULL)
-        status = restore_log_archive(&r->source, r->o->archive, e);
     return status;
 }
 
@@ -302,7 +233,7 @@ static enum status write_new_cluster(struct restore *r, struct error *e)
         entry_end_following(r->index + 1, r->point.clock_ms, &end);
         entries[count++] = (struct log_entry){r->term + 1, RAFT_DATA, buf_bytes(&end)};
     }
-    members_alone(&r->members, r->manifest.node, &alone);
+    members_alone(&r->members, r->from.manifest.node, &alone);
     entries[count++] = (struct log_entry){r->term + 1, RAFT_CONFIG, buf_bytes(&alone)};
     const struct log_hard_state hard = {.current_term = r->term + 1};
     const struct log_config config = {r->index + count, buf_bytes(&alone)};
@@ -353,10 +284,7 @@ static enum status move_in(struct restore *r, struct error *e)
 
 static enum status build(struct restore *r, struct error *e)
 {
-    enum status status = open_sources(r, e);
-    r->point = (struct restore_point){.wanted = r->o, .backup = &r->manifest};
-    if (status == STATUS_OK)
-        status = restore_point_find(&r->point, &r->source, e);
+    enum status status = restore_point_find(&r->point, &r->from, e);
     if (status == STATUS_OK)
         status = take_files(r, e);
     if (status == STATUS_OK)
@@ -374,9 +302,9 @@ static enum status build(struct restore *r, struct error *e)
 
 static enum status restore(struct restore *r, struct error *e)
 {
-    enum status status = find_backup(r, e);
+    enum status status = restore_source_open(&r->from, r->o, e);
     if (status == STATUS_OK)
-        status = take_config(r, buf_bytes(&r->manifest.config), e);
+        status = take_config(r, buf_bytes(&r->from.manifest.config), e);
     if (status == STATUS_OK)
         status = make_dirs(r, e);
     if (status != STATUS_OK)
@@ -396,7 +324,7 @@ int check_restore(const struct restore_options *options)
     r.disk = disk_real();
     const enum status status = restore(&r, &e);
     if (status == STATUS_OK) {
-        printf("Restored %s from %s: entries up to %" PRIu64 ", clock ", options->dir, r.backup,
+        printf("Restored %s from %s: entries up to %" PRIu64 ", clock ", options->dir, r.from.backup,
                r.index);
         print_time_of(r.point.clock_ms);
         if (r.point.next_clock_ms > r.point.clock_ms + JUMP_MS) {
@@ -412,10 +340,9 @@ int check_restore(const struct restore_options *options)
                                             : "it was not archived");
         printf(".\nIt is node %" PRIu64 " of a new cluster, alone. Start it with --dir %s; then "
                "add others with RAFT ADD.\nA new secret lies in %s/secret; cluster-secret of the "
-               "settings goes before it.\n", r.manifest.node, options->dir, options->dir);
+               "settings goes before it.\n", r.from.manifest.node, options->dir, options->dir);
     }
-    restore_log_close(&r.source);
-    backup_manifest_clear(&r.manifest);
+    restore_source_close(&r.from);
     buf_clear(&r.config);
     buf_clear(&r.memory);
     return status == STATUS_OK ? 0 : check_failed(&e);

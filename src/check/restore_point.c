@@ -9,21 +9,22 @@
 #define LOOK_ENTRIES (1u << 21) /* behind a jump of the clock */
 
 /* No source has the next entry. Without a point that is the end, unless something lies behind. */
-static enum status at_the_end(const struct restore_point *p, uint64_t first_behind, struct error *e)
+static enum status at_the_end(const struct restore_point *p, const struct restore_source *s,
+                              uint64_t first_behind, struct error *e)
 {
     if (first_behind != 0)
         return fail(e, STATUS_NOT_FOUND,
                     "entries %" PRIu64 " to %" PRIu64 " are missing, those from %" PRIu64
                     " on are there; --to-index %" PRIu64 " restores what lies before",
                     p->index + 1, first_behind - 1, first_behind, p->index);
-    if (p->index < p->backup->last_index)
+    if (p->index < s->manifest.last_index)
         return fail(e, STATUS_CORRUPT,
                     "the backup should end at entry %" PRIu64 ", but its log ends at %" PRIu64,
-                    p->backup->last_index, p->index);
-    if (p->wanted->to_index > p->index)
+                    s->manifest.last_index, p->index);
+    if (s->wanted->to_index > p->index)
         return fail(e, STATUS_NOT_FOUND,
                     "entries end at %" PRIu64 ": entry %" PRIu64 " is not there%s", p->index,
-                    p->wanted->to_index, p->wanted->archive == NULL ? "; give --archive" : "");
+                    s->wanted->to_index, s->wanted->archive == NULL ? "; give --archive" : "");
     return STATUS_OK;
 }
 
@@ -35,16 +36,16 @@ static bool has_clock(const struct segment_entry *entry)
 
 /* The log's clock may have been wrong for a while: where it comes back to the point, time alone
  * does not say which entry was meant. */
-static enum status look_behind(const struct restore_point *p, struct restore_log *log,
+static enum status look_behind(const struct restore_point *p, struct restore_source *s,
                                struct error *e)
 {
     for (uint32_t i = 0; p->next_clock_ms - p->clock_ms > JUMP_MS && i < LOOK_ENTRIES; i++) {
         const struct segment_entry *entry;
         uint64_t first_behind;
-        const uint64_t index = log->next;
-        if (restore_log_next(log, &entry, &first_behind, e) != STATUS_OK)
+        const uint64_t index = s->log.next;
+        if (restore_log_next(&s->log, &entry, &first_behind, e) != STATUS_OK)
             return STATUS_OK; /* the end, or a hole: behind the point it does not matter */
-        if (has_clock(entry) && entry->clock_ms <= p->wanted->to_time_ms)
+        if (has_clock(entry) && entry->clock_ms <= s->wanted->to_time_ms)
             return fail(e, STATUS_INVALID,
                         "the log's clock goes beyond that time at entry %" PRIu64
                         " and is back before it at entry %" PRIu64 ": give --to-index, %" PRIu64
@@ -54,22 +55,22 @@ static enum status look_behind(const struct restore_point *p, struct restore_log
     return STATUS_OK;
 }
 
-enum status restore_point_find(struct restore_point *p, struct restore_log *log, struct error *e)
+enum status restore_point_find(struct restore_point *p, struct restore_source *s, struct error *e)
 {
-    const struct restore_options *o = p->wanted;
-    p->clock_ms = p->backup->clock_ms;
-    restore_log_seek(log, p->backup->index + 1);
-    for (p->index = p->backup->index; o->to_index == 0 || p->index < o->to_index; p->index++) {
+    const struct restore_options *o = s->wanted;
+    p->clock_ms = s->manifest.clock_ms;
+    restore_log_seek(&s->log, s->manifest.index + 1);
+    for (p->index = s->manifest.index; o->to_index == 0 || p->index < o->to_index; p->index++) {
         const struct segment_entry *entry;
         uint64_t first_behind;
-        const enum status status = restore_log_next(log, &entry, &first_behind, e);
+        const enum status status = restore_log_next(&s->log, &entry, &first_behind, e);
         if (status != STATUS_OK)
-            return status == STATUS_NOT_FOUND ? at_the_end(p, first_behind, e) : status;
+            return status == STATUS_NOT_FOUND ? at_the_end(p, s, first_behind, e) : status;
         if (!has_clock(entry))
             continue;
         if (o->to_time_ms != 0 && entry->clock_ms > o->to_time_ms) {
             p->next_clock_ms = entry->clock_ms;
-            return look_behind(p, log, e);
+            return look_behind(p, s, e);
         }
         p->clock_ms = entry->clock_ms;
     }

@@ -1,5 +1,6 @@
 """backup_tests.py -- docs/BACKUP.md's runbooks for backups: made, restored, restored to a point in time."""
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -314,6 +315,10 @@ def any_point_is_restored():
         holds(0, series, "--archive", os.path.join(archive, "node-3"), "--to-index", str(points[0][0]))
         holds(1, oldest, "--archive", archive, "--to-time", str(int(points[1][1] * 1000)))
         holds(2, series, "--archive", archive, "--to-time", as_text)
+        mistake = int(re.search(r"index=(\d+) .*FLUSHALL", check("log", series, "--archive", archive)).group(1))
+        holds(3, series, "--archive", archive, "--to-index", str(mistake - 1))
+        one = json.loads(check("log", series, "--archive", archive, "--json", "--from", str(points[0][0]), "--count", "1"))
+        assert one["index"] == points[0][0], one
         with Restored(series, "--archive", archive) as node:  # everything, the mistake too
             assert node.call("DBSIZE") <= 1
 
@@ -328,6 +333,7 @@ def any_point_is_restored():
         for point in (["--to-index", str(points[3][0])], ["--to-time", as_text], []):
             said = check("restore", oldest, never, "--archive", archive, *point, want=1)
             assert "are missing" in said, said
+        assert "are missing; --from" in check("log", oldest, "--archive", archive, want=1)
         hole = int(re.search(r"--to-index (\d+)", said).group(1))
         with Restored(oldest, "--archive", archive, "--to-index", str(hole)) as node:
             assert node.call("GET", "point") in (b"1", b"2")

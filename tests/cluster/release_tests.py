@@ -10,7 +10,7 @@ from typing import Any, Dict
 
 import contents
 from avow import Client, Cluster, Node
-from backup_tests import Restored
+from backup_tests import Restored, check
 
 RELEASES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "releases")
 NEWER = "after the backup"  # the one key that is in the log alone
@@ -55,6 +55,7 @@ def what_earlier_releases_wrote_opens_whole() -> None:
             older = {name: value for name, value in wanted.items() if NEWER not in name}
             assert len(older) == len(wanted) - 1 > 20
             backups = os.path.join(kept, "backups")
+            assert "sound" in check("verify", backups)
             with Restored(backups) as node:
                 expect(node, older, "backup")
             for options in ([], ["--apply"]):

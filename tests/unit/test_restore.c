@@ -358,6 +358,18 @@ static void a_time_has_any_zone_and_a_day_that_exists(void **state)
     place_close(&s.place);
 }
 
+static void a_copy_without_empty_directories_is_restored(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    struct scene s;
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    assert_int_equal(rmdir(path_of(&s, "series/000001/log")), 0);
+    assert_int_equal(restore(&s, "a", ""), 0);
+    says(&s, "entries up to 11,");
+    place_close(&s.place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -371,6 +383,7 @@ int main(void)
         cmocka_unit_test(a_true_copy_of_a_damaged_state_is_not_sound),
         cmocka_unit_test(damage_is_named_in_each_backup_that_has_it),
         cmocka_unit_test(a_time_has_any_zone_and_a_day_that_exists),
+        cmocka_unit_test(a_copy_without_empty_directories_is_restored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
