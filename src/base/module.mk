@@ -2,7 +2,7 @@ noinst_LIBRARIES += libbase.a
 libbase_a_SOURCES = \
 	%D%/bytes.h %D%/bytes.c %D%/buf.h %D%/buf.c %D%/arena.h %D%/arena.c %D%/status.h %D%/status.c \
 	%D%/panic.h %D%/panic.c %D%/log.h %D%/log.c %D%/clock.h %D%/clock.c %D%/thread.h %D%/thread.c %D%/crc32c.h %D%/crc32c.c \
-	%D%/crc64.h %D%/crc64.c %D%/lzf.h %D%/lzf.c \
+	%D%/crc64.h %D%/crc64.c %D%/lzf.h %D%/lzf.c %D%/cgroup.h %D%/cgroup.c \
 	%D%/siphash.h %D%/siphash.c %D%/xxh3.h %D%/xxh3.c %D%/prng.h %D%/prng.c %D%/queue.h %D%/heap.h %D%/heap.c \
 	%D%/prefix_index.h %D%/prefix_index.c \
 	%D%/dict.h %D%/dict.c %D%/mailbox.h %D%/mailbox.c %D%/encode.h %D%/real.h %D%/real.c %D%/sha1.h %D%/sha1.c \
@@ -28,3 +28,8 @@ tests_unit_test_base_log_LDADD = libbase.a $(CMOCKA_LIBS)
 tests_unit_test_base_real_SOURCES = tests/unit/test_base_real.c
 tests_unit_test_base_real_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_base_real_LDADD = libbase.a $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/test_cgroup
+tests_unit_test_cgroup_SOURCES = tests/unit/test_cgroup.c tests/unit/kv_place.h tests/unit/test.h
+tests_unit_test_cgroup_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_cgroup_LDADD = libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)

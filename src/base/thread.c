@@ -6,6 +6,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/bytes.h"
+#include "base/cgroup.h"
 #include "base/panic.h"
 
 /* As the main thread has it: scripts run in others, too. Without a limit glibc would give 2 MiB. */
@@ -49,7 +51,13 @@ int thread_start_detached(const char *name, void *(*run)(void *), void *context)
 size_t thread_processors(void)
 {
     cpu_set_t usable;
-    return sched_getaffinity(0, sizeof(usable), &usable) == 0 ? (size_t)CPU_COUNT(&usable) : 0;
+    static _Atomic uint64_t known_quota;
+    if (sched_getaffinity(0, sizeof(usable), &usable) != 0)
+        return 0;
+    uint64_t quota = known_quota;
+    if (quota == 0)
+        known_quota = quota = cgroup_limits("").processors;
+    return (size_t)MIN((uint64_t)CPU_COUNT(&usable), quota);
 }
 
 uint64_t thread_cpu_us(pthread_t thread)

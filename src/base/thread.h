@@ -12,7 +12,8 @@ void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), voi
 /* One that nobody joins, and without which the process can go on: 0, or an errno. */
 int thread_start_detached(const char *name, void *(*run)(void *), void *context);
 
-/* How many this process may run on; 0: more than the system call tells of. */
+/* How many this process can use: by its affinity, and by its quota at the first call. 0: more than
+ * the system call tells of. */
 size_t thread_processors(void);
 
 /* Processor time of a thread that runs. */

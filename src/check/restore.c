@@ -324,8 +324,8 @@ int check_restore(const struct restore_options *options)
     r.disk = disk_real();
     const enum status status = restore(&r, &e);
     if (status == STATUS_OK) {
-        printf("Restored %s from %s: entries up to %" PRIu64 ", clock ", options->dir, r.from.backup,
-               r.index);
+        printf("Restored %s from %s: entries up to %" PRIu64 ", clock ", options->dir,
+               r.from.backup, r.index);
         print_time_of(r.point.clock_ms);
         if (r.point.next_clock_ms > r.point.clock_ms + JUMP_MS) {
             printf(".\nThe next entry, %" PRIu64 ", has clock ", r.index + 1);

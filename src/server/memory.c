@@ -15,6 +15,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
+#include "base/cgroup.h"
 #include "base/log.h"
 #include "keyspace/graveyard.h"
 #include "keyspace/keyspace.h"
@@ -114,24 +115,11 @@ static void allocator_figures(struct memory_figures *memory)
 #endif
 }
 
-/* The number in a file; UINT64_MAX: there is none, or it says "max". */
-static uint64_t number_in(const char *path)
-{
-    unsigned long long number;
-    FILE *f = fopen(path, "re");
-    const bool is_read = f != NULL && fscanf(f, "%llu", &number) == 1;
-    if (f != NULL)
-        fclose(f);
-    return is_read ? number : UINT64_MAX;
-}
-
-/* Of the machine, of the container (control groups of either version, as they are seen from within
- * it), of the process. */
+/* Of the machine, of the container or service, of the process. */
 uint64_t server_memory_limit(void)
 {
     uint64_t limit = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-    limit = MIN(limit, number_in("/sys/fs/cgroup/memory.max"));
-    limit = MIN(limit, number_in("/sys/fs/cgroup/memory/memory.limit_in_bytes"));
+    limit = MIN(limit, cgroup_limits("").memory_bytes);
     struct rlimit own;
     if (getrlimit(RLIMIT_AS, &own) == 0 && own.rlim_cur != RLIM_INFINITY)
         limit = MIN(limit, own.rlim_cur);
