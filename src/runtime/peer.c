@@ -628,13 +628,29 @@ struct peer_conn *peer_conn_new(struct peers *p, struct link *l, int fd)
     return c;
 }
 
+static void start_accepting(struct peers *p)
+{
+    for (size_t i = 0; i < p->listeners.count; i++) {
+        event_add(p->acceptable[i], NULL);
+        peer_socket_ring(p->listeners.fd[i], p->bell);
+    }
+}
+
+static void rest_listeners(struct peers *p)
+{
+    const struct timeval rest = peer_milliseconds(LISTEN_REST_MS);
+    for (size_t i = 0; i < p->listeners.count; i++) {
+        event_del(p->acceptable[i]);
+        peer_socket_hush(p->listeners.fd[i], p->bell);
+    }
+    event_add(p->again, &rest);
+}
+
 static void on_rested(evutil_socket_t fd, short what, void *context)
 {
     (void)fd;
     (void)what;
-    struct peers *p = context;
-    event_add(p->acceptable, NULL);
-    peer_socket_ring(p->listener, p->bell);
+    start_accepting(context);
 }
 
 static void on_acceptable(evutil_socket_t fd, short what, void *context)
@@ -643,12 +659,8 @@ static void on_acceptable(evutil_socket_t fd, short what, void *context)
     struct peers *p = context;
     for (;;) {
         const int accepted = peer_socket_accept(fd);
-        if (accepted < 0 && listen_must_rest(&p->rest, "peer", errno)) {
-            const struct timeval rest = peer_milliseconds(LISTEN_REST_MS);
-            event_del(p->acceptable);
-            peer_socket_hush(fd, p->bell);
-            event_add(p->again, &rest);
-        }
+        if (accepted < 0 && listen_must_rest(&p->rest, "peer", errno))
+            rest_listeners(p);
         if (accepted < 0)
             return;
         if (p->incoming_count < INCOMING_MAX) {
@@ -671,9 +683,8 @@ enum status peers_open(const struct peers_options *options, struct peers **peers
         return fail(e, STATUS_INVALID,
                     "the cluster's secret (cluster-secret) must have 1 to %d bytes",
                     PEER_SECRET_MAX - 1);
-    int listener;
-    const enum status status =
-        peer_socket_listen(options->bind_host, options->bind_port, &listener, e);
+    struct peer_sockets listeners;
+    const enum status status = peer_socket_listen(options->bind, options->bind_port, &listeners, e);
     if (status != STATUS_OK)
         return status;
 
@@ -691,13 +702,14 @@ enum status peers_open(const struct peers_options *options, struct peers **peers
     prng_seed(&p->prng, options->seed);
     p->wake = options->wake;
     p->context = options->context;
-    p->listener = listener;
+    p->listeners = listeners;
     queue_init(&p->incoming);
     queue_init(&p->dirty);
-    p->acceptable = peer_event_make(p, listener, EV_READ | EV_PERSIST, on_acceptable, p);
+    for (size_t i = 0; i < listeners.count; i++)
+        p->acceptable[i] =
+            peer_event_make(p, listeners.fd[i], EV_READ | EV_PERSIST, on_acceptable, p);
     p->again = peer_event_make(p, -1, 0, on_rested, p);
-    event_add(p->acceptable, NULL);
-    peer_socket_ring(listener, p->bell);
+    start_accepting(p);
     const enum status hints = peer_hints_parse(p, options->hints, e);
     if (hints != STATUS_OK) {
         peers_close(p);
@@ -717,9 +729,11 @@ void peers_close(struct peers *p)
     struct queue_node *first;
     while ((first = queue_first(&p->incoming)) != NULL)
         peer_conn_free(container_of(first, struct peer_conn, node));
-    event_free(p->acceptable);
+    for (size_t i = 0; i < p->listeners.count; i++) {
+        event_free(p->acceptable[i]);
+        close(p->listeners.fd[i]);
+    }
     event_free(p->again);
-    close(p->listener);
     memset(p->secret, 0, sizeof(p->secret));
     free(p);
 }
@@ -747,7 +761,7 @@ void peers_identify(struct peers *p, const struct log_identity *identity)
 
 uint16_t peers_port(const struct peers *p)
 {
-    return peer_socket_port(p->listener);
+    return peer_socket_port(p->listeners.fd[0]);
 }
 
 void peers_stats(const struct peers *p, struct peers_stats *stats)

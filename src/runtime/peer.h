@@ -32,7 +32,7 @@ struct peers_options {
     int bell;                       /* an epoll's: readable while a socket here is; 0: none */
     struct log_identity identity;   /* node_id 0: waits to be introduced; see peers_identify */
     const char *secret;             /* the cluster's; may not be empty */
-    const char *bind_host;          /* NULL or "": all interfaces */
+    const char *bind;               /* addresses, as peer_socket_listen() takes them */
     uint16_t bind_port;             /* 0: any, see peers_port */
     const char *hints;              /* NULL, or host:port ...: where a node may be that is not
                                        found at its known address (§3.9 step 4) */

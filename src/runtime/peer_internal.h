@@ -10,6 +10,7 @@
 #include "base/prng.h"
 #include "base/queue.h"
 #include "runtime/listen_rest.h"
+#include "runtime/peer_socket.h"
 #include "runtime/lookup.h"
 #include "runtime/peer.h"
 #include "runtime/peer_hello.h"
@@ -94,8 +95,8 @@ struct peers {
     void (*wake)(void *context);
     void *context;
     struct consensus *consensus;
-    int listener;
-    struct event *acceptable, *again; /* again: the listener has rested */
+    struct peer_sockets listeners;
+    struct event *acceptable[PEER_LISTENERS_MAX], *again; /* again: the listeners have rested */
     struct listen_rest rest;
     struct link *links[LINKS_MAX];
     size_t link_count;

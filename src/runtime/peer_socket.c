@@ -12,6 +12,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "base/panic.h"
 #include "runtime/lookup.h"
 
@@ -39,14 +40,14 @@ static void set_options(int fd)
     set(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEP_COUNT);
 }
 
-static int listen_at(const struct socket_address *at)
+static int listen_at(const struct socket_address *at, bool is_first)
 {
     const int fd = socket(at->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -1;
     set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
     if (at->storage.ss_family == AF_INET6)
-        set(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0); /* all interfaces: of both families */
+        set(fd, IPPROTO_IPV6, IPV6_V6ONLY, !is_first);
     if (bind(fd, (const struct sockaddr *)&at->storage, at->size) == 0 && listen(fd, BACKLOG) == 0)
         return fd;
     const int why = errno;
@@ -55,25 +56,56 @@ static int listen_at(const struct socket_address *at)
     return -1;
 }
 
-enum status peer_socket_listen(const char *host, uint16_t port, int *fd, struct error *e)
+/* name NULL: all interfaces. BUSY: the port is taken there. */
+static enum status add_listener(const char *name, uint16_t port, struct peer_sockets *sockets,
+                                struct error *e)
 {
-    const char *name = host == NULL || host[0] == '\0' ? NULL : host;
+    int *fd = &sockets->fd[sockets->count];
     struct lookup_result found;
     if (!lookup_now(name, port, AI_PASSIVE, &found))
-        return fail(e, STATUS_INVALID, "cannot resolve %s: %s", host, gai_strerror(found.outcome));
+        return fail(e, STATUS_INVALID, "cannot resolve %s: %s", name == NULL ? "*" : name,
+                    gai_strerror(found.outcome));
     *fd = -1;
     /* IPv6 first: without a name it takes both. */
     for (uint32_t i = 0; i < found.count && *fd < 0; i++)
         if (found.addresses[i].storage.ss_family == AF_INET6)
-            *fd = listen_at(&found.addresses[i]);
+            *fd = listen_at(&found.addresses[i], sockets->count == 0);
     for (uint32_t i = 0; i < found.count && *fd < 0; i++)
         if (found.addresses[i].storage.ss_family == AF_INET)
-            *fd = listen_at(&found.addresses[i]);
+            *fd = listen_at(&found.addresses[i], sockets->count == 0);
     const int why = errno;
     if (*fd < 0)
-        return fail(e, STATUS_IO, "cannot listen for peers on %s port %u: %s",
+        return fail(e, why == EADDRINUSE ? STATUS_BUSY : STATUS_IO,
+                    "cannot listen for peers on %s port %u: %s",
                     name == NULL ? "any interface," : name, (unsigned)port, strerror(why));
+    sockets->count++;
     return STATUS_OK;
+}
+
+enum status peer_socket_listen(const char *addresses, uint16_t port, struct peer_sockets *sockets,
+                               struct error *e)
+{
+    char word[256];
+    int size = 0;
+    sockets->count = 0;
+    enum status status = STATUS_INVALID;
+    if (addresses[strspn(addresses, " ")] == '\0')
+        addresses = "*";
+    while (sockets->count < PEER_LISTENERS_MAX && sscanf(addresses, "%255s%n", word, &size) == 1) {
+        const bool is_optional = *word == '-';
+        const char *name = word + is_optional;
+        const bool is_any = strcmp(name, "*") == 0 || strcmp(name, "::*") == 0;
+        if (sockets->count == 0 && (is_any || strcmp(name, "::") == 0))
+            return add_listener(NULL, port, sockets, e);
+        addresses += size;
+        status = add_listener(!is_any ? name : *name == '*' ? "0.0.0.0" : "::", port, sockets, e);
+        if (status == STATUS_OK || (is_optional && status != STATUS_BUSY))
+            continue;
+        if (sockets->count == 0)
+            return status;
+        log_warn("peer", "other nodes cannot use an address of bind", "error=\"%s\"", e->text);
+    }
+    return sockets->count > 0 ? STATUS_OK : status;
 }
 
 uint16_t peer_socket_port(int fd)

@@ -9,8 +9,17 @@
 #include "base/bytes.h"
 #include "base/status.h"
 
-/* host "" or NULL: all interfaces. Resolves names, hence may block: at the start only. */
-enum status peer_socket_listen(const char *host, uint16_t port, int *fd,
+#define PEER_LISTENERS_MAX 16
+
+struct peer_sockets {
+    int fd[PEER_LISTENERS_MAX];
+    size_t count;
+};
+
+/* addresses: words as the setting bind has them. Once there is a socket, an address that fails is
+ * only logged. No word, or "*" or a wildcard of IPv6 in the first place: all interfaces of both
+ * families. Resolves names, hence may block: at the start only. */
+enum status peer_socket_listen(const char *addresses, uint16_t port, struct peer_sockets *sockets,
                                struct error *e) MUST_CHECK;
 uint16_t peer_socket_port(int fd);
 

@@ -21,20 +21,26 @@ struct listening {
     struct listen_sockets *sockets;
 };
 
+/* NOT_FOUND: this system has no such address. */
+static enum status cannot_listen(int why, struct error *e)
+{
+    const bool is_missing = why == EADDRNOTAVAIL || why == EAFNOSUPPORT || why == EPROTONOSUPPORT;
+    return fail(e, is_missing ? STATUS_NOT_FOUND : STATUS_IO, "%s", strerror(why));
+}
+
 static enum status add_socket(const struct listening *l, const struct addrinfo *address,
                               struct error *e)
 {
     const int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return fail(e, STATUS_IO, "%s", strerror(errno));
+        return cannot_listen(errno, e);
     set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
     if (address->ai_family == AF_INET6)
         set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 1);
     if (bind(fd, address->ai_addr, address->ai_addrlen) != 0 || listen(fd, l->backlog) != 0) {
         const int why = errno;
         close(fd);
-        return fail(e, why == EADDRNOTAVAIL || why == EAFNOSUPPORT ? STATUS_NOT_FOUND : STATUS_IO,
-                    "%s", strerror(why));
+        return cannot_listen(why, e);
     }
     if (l->sockets->count == LISTEN_SOCKETS_MAX) {
         close(fd);
@@ -42,6 +48,28 @@ static enum status add_socket(const struct listening *l, const struct addrinfo *
     }
     l->sockets->fd[l->sockets->count++] = fd;
     return STATUS_OK;
+}
+
+static bool is_repeated(const struct addrinfo *first, const struct addrinfo *address)
+{
+    for (const struct addrinfo *a = first; a != address; a = a->ai_next)
+        if (bytes_equal(bytes_of(a->ai_addr, a->ai_addrlen),
+                        bytes_of(address->ai_addr, address->ai_addrlen)))
+            return true;
+    return false;
+}
+
+/* Of the addresses of a name one has to be there: localhost is ::1 also without IPv6. */
+static enum status add_sockets(const struct listening *l, const struct addrinfo *found,
+                               struct error *e)
+{
+    const size_t before = l->sockets->count;
+    for (const struct addrinfo *a = found; a != NULL; a = a->ai_next) {
+        const enum status status = is_repeated(found, a) ? STATUS_OK : add_socket(l, a, e);
+        if (status != STATUS_OK && status != STATUS_NOT_FOUND)
+            return status;
+    }
+    return l->sockets->count > before ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
 /* One word of the setting. */
@@ -62,9 +90,7 @@ static enum status add_address(const struct listening *l, struct bytes word, str
                         : fail(e, STATUS_IO, "cannot listen on %s:%s: %s", host, l->port,
                                gai_strerror(failed));
     struct error why = {0};
-    enum status status = STATUS_OK;
-    for (const struct addrinfo *a = found; a != NULL && status == STATUS_OK; a = a->ai_next)
-        status = add_socket(l, a, &why);
+    const enum status status = add_sockets(l, found, &why);
     freeaddrinfo(found);
     if (status == STATUS_OK || (may_fail && status == STATUS_NOT_FOUND))
         return STATUS_OK;

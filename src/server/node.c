@@ -380,27 +380,17 @@ static struct peer_address own_address(const struct config *config)
     return address;
 }
 
-/* The first address of bind that is not a wildcard; "" = all interfaces. */
-static void bind_host(const struct config *config, char host[static HOST_MAX])
-{
-    const size_t size = strcspn(config->bind, " ");
-    snprintf(host, HOST_MAX, "%.*s", (int)size, config->bind);
-    if (strcmp(host, "*") == 0 || strcmp(host, "-::*") == 0)
-        *host = '\0';
-}
-
 static enum status open_peers(struct node *n, struct error *e)
 {
-    char secret[PEER_SECRET_MAX] = "", host[HOST_MAX];
+    char secret[PEER_SECRET_MAX] = "";
     enum status status = cluster_secret_find(n->config, n->is_new, secret, e);
-    bind_host(n->config, host);
     if (status == STATUS_OK) {
         const struct peers_options options = {
             .base = loop_base(n->loop),
             .bell = n->bell,
             .identity = n->identity,
             .secret = secret,
-            .bind_host = host,
+            .bind = n->config->bind,
             .bind_port = (uint16_t)n->config->peer_port,
             .hints = n->config->peer_hints,
             .announce = own_address(n->config),

@@ -49,4 +49,13 @@ def sentinel_names_a_node_that_announces_no_host() -> None:
         assert sentinel_list(node, "MASTERS")[0][b"ip"] == node.host.encode()
 
 
-TESTS = [each_node_may_have_any_ports, sentinel_names_a_node_that_announces_no_host]
+def nodes_meet_on_any_address_of_bind() -> None:
+    with Cluster(3, namespaces=False) as cluster:
+        for node, addresses in zip(cluster.nodes, ("127.0.0.2 127.0.0.1", "-::1 127.0.0.1", "-127.0.0.1 127.0.0.3")):
+            node.options = ["--bind", addresses]
+        cluster.form()
+        cluster.check_equal()
+        assert all("cannot use an address" not in node.log_tail(1000) for node in cluster.nodes)
+
+
+TESTS = [nodes_meet_on_any_address_of_bind, each_node_may_have_any_ports, sentinel_names_a_node_that_announces_no_host]

@@ -64,7 +64,7 @@ struct log_identity identity(uint64_t node)
 struct peers_options options(uint64_t node)
 {
     return (struct peers_options){
-        .base = base, .identity = identity(node), .secret = "xyzzy", .bind_host = "127.0.0.1",
+        .base = base, .identity = identity(node), .secret = "xyzzy", .bind = "127.0.0.1",
         .announce = {.host = "here", .port = 77}, .build = {.level = 3, .version = "1.2"},
         .seed = node, .wake = wake};
 }

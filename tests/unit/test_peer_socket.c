@@ -20,9 +20,10 @@ static int option(int fd, int name)
 static void an_idle_connection_outlives_lost_probes(void **state)
 {
     (void)state;
-    int listener;
+    struct peer_sockets sockets;
     struct error e;
-    assert_int_equal(peer_socket_listen("127.0.0.1", 0, &listener, &e), STATUS_OK);
+    assert_int_equal(peer_socket_listen("127.0.0.1", 0, &sockets, &e), STATUS_OK);
+    const int listener = sockets.fd[0];
     const struct sockaddr_in to = {.sin_family = AF_INET,
                                    .sin_port = htons(peer_socket_port(listener)),
                                    .sin_addr = {htonl(INADDR_LOOPBACK)}};
