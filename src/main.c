@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 #include "admin/doctor.h"
 #include "admin/http.h"
@@ -167,6 +168,13 @@ static int tell_notes(const struct config *config)
     return 0;
 }
 
+/* A start by /proc/self/exe, as at the end of main(), would be "exe" to top and pkill. */
+static void name_process(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    prctl(PR_SET_NAME, slash == NULL ? path : slash + 1);
+}
+
 int main(int argc, char **argv)
 {
     if (take_flag(&argc, argv, "--help") || take_flag(&argc, argv, "-h")) {
@@ -181,6 +189,7 @@ int main(int argc, char **argv)
         return follower_main();
     if (argc == 2 && strcmp(argv[1], "--move-keys") == 0) /* server/migrate.c */
         return mover_main();
+    name_process(argv[0]);
     const bool check_only = take_flag(&argc, argv, "--check-config");
     struct server *s = xcalloc(1, sizeof(*s));
     struct error e = {0};

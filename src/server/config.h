@@ -45,8 +45,8 @@ struct output_limit {
 
 /* Redis 7.0 shows 192 parameters; some of ours come on top. */
 #define CONFIG_ROWS_MAX 256
-#define CONFIG_LINE_MAX 1024 /* of the file; longer ones are refused, as Redis does */
-#define CONFIG_WORDS_MAX 128 /* of one directive */
+#define CONFIG_LINE_MAX (256 << 10) /* of the file: a user may have so much */
+#define CONFIG_WORDS_MAX 4096       /* of one directive */
 
 struct config_initial {
     char *name, *value;
@@ -126,6 +126,7 @@ struct config {
     size_t initial_count;
     const char *aclfile;
     struct acl_user **users; /* config_users.h */
+    struct acl_user **users_with_channels; /* the same by acl-pubsub-default allchannels */
     size_t user_count;
     struct config_rename *renames;
     size_t rename_count;

@@ -11,6 +11,7 @@
 #include "base/panic.h"
 #include "command/acl_user.h"
 #include "command/settings.h"
+#include "keyspace/keyspace.h"
 #include "server/config.h"
 #include "server/config_table.h"
 #include "server/config_users.h"
@@ -132,6 +133,17 @@ static enum status add_initial(struct config *c, const struct setting *setting, 
     settings_init(&parsed);
     if (!setting->parse(value, (char *)&parsed + setting->field))
         return fail(e, STATUS_INVALID, "'%s': %s", setting->name, setting_refusal(setting, value));
+    if (parsed.databases < DATABASES_DEFAULT) {
+        buf_printf(&c->notes, "'databases' below %d has no effect\n", DATABASES_DEFAULT);
+        value = bytes_from_string(setting->default_value);
+    }
+    for (size_t i = 0; i < c->initial_count; i++) {
+        if (strcmp(c->initial[i].name, setting->name) != 0)
+            continue;
+        free(c->initial[i].value); /* the last line counts */
+        c->initial[i].value = string_of(value);
+        return STATUS_OK;
+    }
     c->initial = xrealloc(c->initial, (c->initial_count + 1) * sizeof(*c->initial));
     c->initial[c->initial_count++] =
         (struct config_initial){xstrdup(setting->name), string_of(value)};
@@ -530,7 +542,8 @@ static bool lies_in(const char *path, const char *dir, const char **name)
 /* The node keeps its own data under this name in dir. */
 static bool is_taken(const char *name)
 {
-    static const char *const taken[] = {"log", "log.mark", "apply.mark", "state", "secret", "LOCK"};
+    static const char *const taken[] = {"log", "log.mark", "apply.mark", "state", "secret", "LOCK",
+                                        "quarantined", "heal", "healed", "founding"};
     for (size_t i = 0; i < ARRAY_COUNT(taken); i++)
         if (strcmp(name, taken[i]) == 0)
             return true;

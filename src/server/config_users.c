@@ -1,13 +1,39 @@
 /* config_users.c -- see config_users.h. */
 
+#define _GNU_SOURCE /* memmem() */
 #include "server/config_users.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/panic.h"
 #include "command/acl_user.h"
 
 #define RULES_MAX 4096 /* of one user */
+
+/* NULL: why tells which rule is wrong. */
+static struct acl_user *make_user(const struct bytes *words, size_t count, bool all_channels,
+                                  struct buf *why)
+{
+    struct acl_user *u = acl_user_new(words[0], all_channels);
+    const struct bytes first[] = {BYTES("reset")}; /* as config_user_command() */
+    if (acl_user_apply(u, first, 1, all_channels, why) &&
+        acl_user_apply(u, words + 1, (uint32_t)(count - 1), all_channels, why))
+        return u;
+    acl_user_free(u);
+    return NULL;
+}
+
+/* acl-pubsub-default may stand behind the users. One who names channels without resetchannels
+ * keeps those alone. */
+static const struct acl_user *user_at(const struct config *c, size_t n)
+{
+    for (size_t i = 0; i < c->initial_count && c->users_with_channels[n] != NULL; i++)
+        if (strcmp(c->initial[i].name, "acl-pubsub-default") == 0 &&
+            strcasecmp(c->initial[i].value, "allchannels") == 0)
+            return c->users_with_channels[n];
+    return c->users[n];
+}
 
 enum status config_add_user(struct config *c, const struct bytes *words, size_t count,
                             struct error *e)
@@ -19,17 +45,17 @@ enum status config_add_user(struct config *c, const struct bytes *words, size_t 
         if (bytes_equal(c->users[i]->name, words[0]))
             return fail(e, STATUS_INVALID, "user '%.*s' is there twice",
                         (int)MIN(words[0].size, 64), (const char *)words[0].data);
-    struct acl_user *u = acl_user_new(words[0], false);
-    const struct bytes first[] = {BYTES("reset")}; /* as config_user_command() */
-    const bool right = acl_user_apply(u, first, 1, false, &why) &&
-                       acl_user_apply(u, words + 1, (uint32_t)(count - 1), false, &why);
+    struct acl_user *u = make_user(words, count, false, &why);
+    const bool right = u != NULL;
     if (right) {
-        c->users = xrealloc(c->users, (c->user_count + 1) * sizeof(*c->users));
+        const size_t size = (c->user_count + 1) * sizeof(*c->users);
+        c->users = xrealloc(c->users, size);
+        c->users_with_channels = xrealloc(c->users_with_channels, size);
+        c->users_with_channels[c->user_count] = make_user(words, count, true, &why);
         c->users[c->user_count++] = u;
     } else {
         (void)!fail(e, STATUS_INVALID, "user '%.*s': %.*s", (int)MIN(words[0].size, 64),
                     (const char *)words[0].data, (int)why.size, (const char *)buf_data(&why));
-        acl_user_free(u);
     }
     buf_clear(&why);
     return right ? STATUS_OK : STATUS_INVALID;
@@ -57,8 +83,12 @@ enum status config_add_acl_line(struct config *c, struct bytes line, const char 
 
 void config_clear_users(struct config *c)
 {
-    for (size_t i = 0; i < c->user_count; i++)
+    for (size_t i = 0; i < c->user_count; i++) {
         acl_user_free(c->users[i]);
+        if (c->users_with_channels[i] != NULL)
+            acl_user_free(c->users_with_channels[i]);
+    }
+    free(c->users_with_channels);
     free(c->users);
 }
 
@@ -68,13 +98,14 @@ static void add_word(struct buf *words, struct bytes word)
     buf_append_bytes(words, word);
 }
 
-/* "(...)" of a selector is one word. */
+/* "(...)" of a selector is one word. Selectors come last, and their patterns may hold ")". */
 static void add_rules(struct buf *words, struct bytes text)
 {
     const char *next = text.data, *end = next + text.size;
     while (next < end) {
-        const char *stop = memchr(next, *next == '(' ? ')' : ' ', (size_t)(end - next));
-        stop = stop == NULL ? end : stop + (*next == '(');
+        const char *between = *next == '(' ? " (" : " ";
+        const char *stop = memmem(next, (size_t)(end - next), between, strlen(between));
+        stop = stop == NULL ? end : stop;
         if (stop > next)
             add_word(words, bytes_of(next, (size_t)(stop - next)));
         next = stop + (stop < end);
@@ -85,7 +116,7 @@ void config_user_command(const struct config *c, size_t n, struct buf *words)
 {
     struct buf text = {0};
     struct acl_phrases *known = xcalloc(1, sizeof(*known));
-    acl_user_describe(c->users[n], known, &text);
+    acl_user_describe(user_at(c, n), known, &text);
     acl_phrases_clear(known);
     free(known);
     add_word(words, BYTES("acl"));
@@ -105,7 +136,7 @@ bool config_users_are_in(const struct config *c, const struct acl *acl, struct b
         const struct acl_user *u = acl_user_by_name(acl, c->users[i]->name);
         buf_reset(&want);
         buf_reset(&is);
-        acl_user_describe(c->users[i], known, &want);
+        acl_user_describe(user_at(c, i), known, &want);
         if (u != NULL)
             acl_user_describe(u, known, &is);
         all = bytes_equal(buf_bytes(&want), buf_bytes(&is));

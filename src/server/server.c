@@ -73,7 +73,7 @@ static enum status share_descriptors(struct server *s, struct error *e)
 }
 
 /* A node without its pid file serves all the same, as Redis does. */
-static void write_pidfile(const struct server *s)
+static void write_pidfile(struct server *s)
 {
     const char *path = s->config.pidfile;
     if (*path == '\0')
@@ -81,6 +81,7 @@ static void write_pidfile(const struct server *s)
     FILE *f = fopen(path, "we");
     bool is_written = f != NULL && fprintf(f, "%d\n", (int)getpid()) > 0;
     is_written = f != NULL && fclose(f) == 0 && is_written;
+    s->has_pidfile = f != NULL;
     if (!is_written)
         log_warn("server", "cannot write the pidfile", "path=%s error=\"%s\"", path,
                  strerror(errno));
@@ -135,34 +136,36 @@ void server_close(struct server *s)
     loop_free(s->loop);
     service_close(&s->service);
     server_clear(s);
-    if (*s->config.pidfile != '\0')
+    if (s->has_pidfile)
         unlink(s->config.pidfile);
 }
 
 /* --- a turn ----------------------------------------------------------------------------------- */
 
-#define USER_WORDS_MAX 4096
+#define FOUNDING_LATE_US UINT64_C(3000000)
 
 static void propose_users(struct server *s)
 {
-    struct bytes *words = xcalloc(USER_WORDS_MAX, sizeof(*words));
     struct buf command = {0};
     for (size_t i = 0; i < s->config.user_count; i++) {
         buf_reset(&command);
         config_user_command(&s->config, i, &command);
-        const size_t count = config_words(buf_bytes(&command), words, USER_WORDS_MAX);
+        const size_t most = command.size / sizeof(uint32_t); /* each word has its size */
+        struct bytes *words = xcalloc(most, sizeof(*words));
+        const size_t count = config_words(buf_bytes(&command), words, most);
         const struct request request = {.kind = REQ_COMMAND, .user = ACL_NODE_USER, .args = words,
                                         .arg_count = (uint32_t)count};
         shard_write_own(s->shard, &request);
+        free(words);
     }
     buf_clear(&command);
-    free(words);
 }
 
 /* The file's replicated settings and users are the first thing that a new cluster agrees on. */
 static void propose_initial(struct server *s)
 {
     s->initial_sent = true;
+    s->founding_late_us = s->now_us + FOUNDING_LATE_US;
     const struct config *config = &s->config;
     if (!node_is_new(s->node))
         return;
@@ -201,31 +204,41 @@ static bool means_the_same(const struct setting *setting, struct bytes a, struct
     return is_same;
 }
 
-/* Whether the setting is in force as the file has it, or another line of the file counts. */
+/* Whether the setting is in force as the file has it. */
 static bool setting_is_in(const struct server *s, size_t i)
 {
     const struct config *config = &s->config;
     const struct config_initial *initial = &config->initial[i];
     const struct setting *setting = setting_find(bytes_from_string(initial->name));
     struct bytes value;
-    for (size_t j = i + 1; j < config->initial_count; j++)
-        if (strcmp(initial->name, config->initial[j].name) == 0)
-            return true; /* of several for one name the last counts */
     if (!keyspace_setting(shard_keyspace(s->shard), initial->name, &value))
         value = bytes_from_string(setting->default_value);
     return means_the_same(setting, value, bytes_from_string(initial->value));
 }
 
+static bool founding_lacks(const struct server *s, struct bytes *name)
+{
+    for (size_t i = 0; i < s->config.initial_count; i++) {
+        *name = bytes_from_string(s->config.initial[i].name);
+        if (!setting_is_in(s, i))
+            return true;
+    }
+    return !config_users_are_in(&s->config, s->acl, name);
+}
+
 /* Before that no client is let in: a password is among them, and users. */
-static bool initial_applied(const struct server *s)
+static bool initial_applied(struct server *s)
 {
     struct bytes name;
-    if (!node_is_new(s->node))
+    if (!node_is_new(s->node) || !founding_lacks(s, &name))
         return true;
-    for (size_t i = 0; i < s->config.initial_count; i++)
-        if (!setting_is_in(s, i))
-            return false;
-    return config_users_are_in(&s->config, s->acl, &name);
+    if (s->now_us < s->founding_late_us)
+        return false;
+    s->founding_late_us = UINT64_MAX;
+    log_error("server", "no client is served until a setting or user of the file is in force",
+              "name=\"%.*s\" limits=\"%d users, no blank in a name; databases can only grow\"",
+              (int)MIN(name.size, 100), (const char *)name.data, ACL_USERS_MAX);
+    return false;
 }
 
 /* What the file says and the cluster has otherwise: the cluster counts. */

@@ -175,6 +175,8 @@ struct server {
 
     enum pause pause;
     uint64_t pause_until_ms;
+    uint64_t founding_late_us;   /* when the log is told what a new cluster waits for */
+    bool has_pidfile;            /* of its own: a second start must leave that of the first */
     bool is_ready;               /* serves data; else -LOADING */
     bool initial_sent;           /* the file's replicated settings were proposed */
     bool wants_restart; /* once it has run: start the process anew */

@@ -160,6 +160,7 @@ def a_node_goes_to_the_background_when_it_serves() -> None:
             Client(node.address, 5).close()
             again = subprocess.run(words, capture_output=True, text=True, timeout=30, check=False)
             assert again.returncode == 1 and "in use" in again.stderr + again.stdout, again
+            assert os.path.exists(pid)
         finally:
             os.kill(process, 15)
             end = time.monotonic() + 20
@@ -170,7 +171,37 @@ def a_node_goes_to_the_background_when_it_serves() -> None:
     assert missing.returncode == 1, missing
 
 
-TESTS = [a_protected_configuration_stays_protected, the_distribution_s_own_file_starts_a_node,
+def what_starts_redis_founds_a_cluster() -> None:
+    many_keys = "user ann on nopass +@all " + " ".join("~key%d" % i for i in range(4090))
+    for text, request, reply in (
+            ("databases 1", "CONFIG GET databases", [b"databases", b"16"]),
+            ("databases 32\ndatabases 20", "CONFIG GET databases", [b"databases", b"20"]),
+            ('user ann on "(~a) +get)" (+set ~f(x):*)', "ACL DRYRUN ann SET f(x):1 v", b"OK"),
+            (many_keys, "ACL DRYRUN ann GET key4089", b"OK"),
+            ("user ann on +@all\nacl-pubsub-default allchannels", "ACL DRYRUN ann PUBLISH news v", b"OK")):
+        with Cluster(1, namespaces=False) as cluster:
+            node = cluster.nodes[0]
+            start_with(node, write(node, "redis.conf", text + "\nuser bob on resetchannels +@all\n"))
+            cluster.wait_writable()
+            assert node.call(*request.split()) == reply, text
+            assert b"no permissions" in node.call("ACL", "DRYRUN", "bob", "PUBLISH", "news", "v")
+            cluster.check_logs()
+
+
+def a_user_that_a_new_cluster_refuses_is_named() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        start_with(node, write(node, "redis.conf", 'user "ann lee" on\n'))
+        wait_for("the log is silent", lambda: 'is in force name="ann lee"' in node.log_tail())
+        node.kill()
+        write(node, "redis.conf", "user ann on\n")
+        node.start()
+        cluster.wait_writable()
+        assert node.call("ACL", "USERS") == [b"ann", b"default"]
+
+
+TESTS = [what_starts_redis_founds_a_cluster, a_user_that_a_new_cluster_refuses_is_named,
+         a_protected_configuration_stays_protected, the_distribution_s_own_file_starts_a_node,
          the_settings_of_redis_5_start_a_node, a_first_start_that_fails_loses_no_password,
          a_secret_with_what_an_editor_added_begins_no_cluster,
          a_node_goes_to_the_background_when_it_serves]

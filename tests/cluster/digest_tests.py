@@ -83,6 +83,8 @@ def with_auto_heal_a_node_whose_state_differs_comes_back_as_a_new_one():
                 except (ReplyError, OSError, KeyError):
                     return False
             wait_for("node %d is back" % bad.number, is_back)
+            with open("/proc/%d/comm" % bad.process.pid, encoding="ascii") as name:
+                assert name.read() == os.path.basename(bad.server)[:15] + "\n"
             cluster.wait_writable()
             assert good[0].info("raft")["raft_voters"] == "3"
         cluster.check_equal()

@@ -207,7 +207,7 @@ static void what_is_no_text_is_refused_by_its_line(void **state)
                      ":1: a carriage return within the line: end lines with LF or CRLF");
     memset(long_line, 'x', sizeof(long_line) - 1);
     long_line[sizeof(long_line) - 1] = '\0';
-    check_file_error(long_line, ":1: line is longer than 1024 bytes");
+    check_file_error(long_line, ":1: line is longer than 262144 bytes");
 }
 
 static void a_file_of_an_editor_for_windows_is_read(void **state)
