@@ -88,14 +88,22 @@ static raft_node sound_successor(const struct consensus *c, const struct digest_
     return 0;
 }
 
+static bool has_all_voters(const struct consensus *c, const struct digest_row *row)
+{
+    uint32_t voters = 0;
+    for (uint32_t i = 0; i < row->count; i++)
+        voters += node_set_has(&c->config.incoming, row->at[i].node);
+    return voters == c->config.incoming.count;
+}
+
 static void judge(struct consensus *c, struct digest_row *row)
 {
     uint64_t digest;
     if (!row_majority(c, row, &digest)) {
-        if (row->count >= c->config.incoming.count && !row->is_alarmed)
+        if (has_all_voters(c, row) && !row->is_alarmed)
             log_error("digest", "the states of the nodes differ, and no majority agrees: compare "
                       "RAFT DIGEST of all nodes", "index=%" PRIu64, row->index);
-        row->is_alarmed = row->is_alarmed || row->count >= c->config.incoming.count;
+        row->is_alarmed = row->is_alarmed || has_all_voters(c, row);
         return;
     }
     for (uint32_t i = 0; i < row->count; i++) {

@@ -2,6 +2,7 @@
  * that must change nothing. Consensus halves wired together as in test_consensus. */
 
 #include "test.h"
+#include "base/log.h"
 #include "base/mailbox.h"
 #include "base/panic.h"
 #include "consensus_net.h"
@@ -427,6 +428,35 @@ static void without_a_majority_of_equal_digests_nobody_is_quarantined(void **sta
     net_free(n);
 }
 
+static void count_alarms(void *count, enum log_level level, const char *line)
+{
+    *(int *)count += level == LOG_ERROR && strstr(line, "no majority agrees") != NULL;
+}
+
+static void spares_that_report_first_raise_no_alarm(void **state)
+{
+    (void)state;
+    int alarms = 0;
+    const enum log_level level = log_level();
+    struct net *n = net_new(46);
+    net_form(n, 2);
+    net_start(n, 2, false);
+    must(n, 0, &(struct admin){.op = ADMIN_ADD_LEARNER, AT(2)});
+    log_set_level(LOG_ERROR);
+    log_set_sink(count_alarms, &alarms);
+    const struct consensus_mail mail = {.kind = MAIL_DIGEST, .index = 4096, .id = 5};
+    assert_true(mailbox_send(net_inbox(n, 0), &mail));
+    assert_true(mailbox_send(net_inbox(n, 2), &mail));
+    net_run(n, SECOND);
+    const int while_equal = alarms;
+    digests(n, 8192, (const uint64_t[]){6, 7, 6});
+    log_set_sink(NULL, NULL);
+    log_set_level(level);
+    assert_int_equal(while_equal, 0);
+    assert_int_equal(alarms, 1);
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -447,6 +477,7 @@ int main(void)
         cmocka_unit_test(who_differs_from_a_majority_is_quarantined),
         cmocka_unit_test(a_leader_that_is_wrong_hands_over_first),
         cmocka_unit_test(without_a_majority_of_equal_digests_nobody_is_quarantined),
+        cmocka_unit_test(spares_that_report_first_raise_no_alarm),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
