@@ -139,6 +139,13 @@ static const void *row_or_setting(struct bytes name)
     return row == NULL ? NULL : config_row_at(config_row_number(row));
 }
 
+/* Redis gets more databases by a restart; here the file counts only for a new cluster. */
+static bool adds_databases(const struct exec *x, struct bytes value)
+{
+    uint64_t count;
+    return bytes_to_uint64(value, &count) && count > x->settings->databases;
+}
+
 /* The names alone: known, given once, changeable. */
 static bool check_names(struct exec *x, uint32_t level)
 {
@@ -157,7 +164,7 @@ static bool check_names(struct exec *x, uint32_t level)
         }
         const struct config_row *row = setting == NULL ? what : NULL;
         if ((row != NULL && row->flags & (CONFIG_FIXED | CONFIG_PROTECTED)) ||
-            bytes_equal_nocase_string(name, "databases")) {
+            (bytes_equal_nocase_string(name, "databases") && !adds_databases(x, x->args[i + 1]))) {
             fail_set(x, name, row != NULL && row->flags & CONFIG_PROTECTED
                                   ? "can't set protected config" : "can't set immutable config");
             return false;

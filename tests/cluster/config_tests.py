@@ -200,7 +200,24 @@ def a_user_that_a_new_cluster_refuses_is_named() -> None:
         assert node.call("ACL", "USERS") == [b"ann", b"default"]
 
 
-TESTS = [what_starts_redis_founds_a_cluster, a_user_that_a_new_cluster_refuses_is_named,
+def a_running_cluster_gets_more_databases() -> None:
+    with Cluster(2, namespaces=False) as cluster:
+        cluster.form()
+        client = Client(cluster.nodes[1].address, 30)
+        assert client.call("CONFIG", "SET", "databases", 256) == b"OK"
+        assert client.call("MOVE", "formed", 255) == 1
+        assert "immutable" in refused(client, "CONFIG", "SET", "databases", 32)
+        assert "between" in refused(client, "CONFIG", "SET", "databases", 257)
+        cluster.restart_often(cluster.nodes[0], 1)
+        for node in cluster.nodes:
+            client = Client(node.address, 30)
+            assert [client.call("SELECT", 255), client.call("GET", "formed")] == [b"OK", b"1"]
+            assert node.info("everything")["db255"].startswith("keys=1,")
+        cluster.check_equal()
+        cluster.check_logs()
+
+
+TESTS = [a_running_cluster_gets_more_databases, what_starts_redis_founds_a_cluster, a_user_that_a_new_cluster_refuses_is_named,
          a_protected_configuration_stays_protected, the_distribution_s_own_file_starts_a_node,
          the_settings_of_redis_5_start_a_node, a_first_start_that_fails_loses_no_password,
          a_secret_with_what_an_editor_added_begins_no_cluster,
