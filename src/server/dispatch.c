@@ -668,7 +668,7 @@ enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
     if (is_http(r->args[0]))
         return refuse_http(&in);
     enum dispatch outcome;
-    if (s->config.rename_count > 0 && !take_meaning(&in))
+    if (s->config.rename_count > 0 && c->session.user != ACL_NODE_USER && !take_meaning(&in))
         return reject_renamed(&in);
     if (has_large_argument(&in) && judge_limits(c) == JUDGED_ASKED)
         return DISPATCH_LATER;

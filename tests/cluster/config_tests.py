@@ -6,6 +6,7 @@ import socket
 import subprocess
 import tempfile
 import time
+import urllib.request
 
 from avow import SERVER, Client, Cluster, Node, ReplyError, Skipped, free_ports
 from snapshot_tests import wait_for
@@ -217,7 +218,22 @@ def a_running_cluster_gets_more_databases() -> None:
         cluster.check_logs()
 
 
-TESTS = [a_running_cluster_gets_more_databases, what_starts_redis_founds_a_cluster, a_user_that_a_new_cluster_refuses_is_named,
+def renamed_commands_do_not_hinder_the_node_itself() -> None:
+    port, = free_ports(1)
+    renames = [word for name in ("DBSIZE", "DEL", "DUMP") for word in ("--rename-command", name, "")]
+    with Cluster(1, namespaces=False, options=["--http-port", str(port), *renames]) as cluster, Cluster(1, namespaces=False) as target:
+        cluster.form()
+        target.form()
+        with urllib.request.urlopen("http://127.0.0.1:%d/readyz" % port, timeout=30) as answer:
+            assert answer.read() == b"ready\n"
+        client = Client(cluster.nodes[0].address, 30)
+        assert refused(client, "DEL", "formed").startswith("ERR unknown command")
+        assert client.call("MIGRATE", *target.nodes[0].address, "formed", 1, 20000) == b"OK"
+        assert client.call("EXISTS", "formed") == 0
+
+
+TESTS = [renamed_commands_do_not_hinder_the_node_itself,
+         a_running_cluster_gets_more_databases, what_starts_redis_founds_a_cluster, a_user_that_a_new_cluster_refuses_is_named,
          a_protected_configuration_stays_protected, the_distribution_s_own_file_starts_a_node,
          the_settings_of_redis_5_start_a_node, a_first_start_that_fails_loses_no_password,
          a_secret_with_what_an_editor_added_begins_no_cluster,
