@@ -233,6 +233,7 @@ static enum status write_new_cluster(struct restore *r, struct error *e)
         entry_end_following(r->index + 1, r->point.clock_ms, &end);
         entries[count++] = (struct log_entry){r->term + 1, RAFT_DATA, buf_bytes(&end)};
     }
+    book_forget(&r->members.book, r->from.manifest.node); /* this may be another machine */
     members_alone(&r->members, r->from.manifest.node, &alone);
     entries[count++] = (struct log_entry){r->term + 1, RAFT_CONFIG, buf_bytes(&alone)};
     const struct log_hard_state hard = {.current_term = r->term + 1};

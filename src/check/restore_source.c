@@ -3,6 +3,7 @@
 #include "check/restore_source.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 static bool will_do(const struct restore_options *o, const struct backup_manifest *m)
 {
@@ -43,9 +44,8 @@ static enum status choose(struct restore_source *s, struct error *e)
 
 static enum status find_backup(struct restore_source *s, struct error *e)
 {
-    if (strlen(s->wanted->backup) >= sizeof(s->backup))
+    if (snprintf(s->backup, sizeof(s->backup), "%s", s->wanted->backup) >= (int)sizeof(s->backup))
         return fail(e, STATUS_INVALID, "the path %.100s is too long", s->wanted->backup);
-    strcpy(s->backup, s->wanted->backup);
     enum status status = backup_manifest_read(s->log.disk, s->backup, &s->manifest, e);
     if (status == STATUS_OK && !will_do(s->wanted, &s->manifest))
         return too_late(s, e);

@@ -65,6 +65,15 @@ void members_said(struct consensus *c, raft_index index, const struct members *m
     learn_members(c, m);
 }
 
+/* A restore ends the log with a configuration that has this node without an address. */
+static void forget_place_of_backup(struct consensus *c, const struct members *m)
+{
+    const raft_node self = c->identity.node_id;
+    if (m->book.count == 0 && node_set_has(&m->config.incoming, self) &&
+        !book_is_heard(&c->book, self))
+        book_forget(&c->book, self);
+}
+
 static enum status load_configs(struct consensus *c, struct opening *o, struct error *e)
 {
     const struct log_recovered *found = c->o.recovered;
@@ -77,6 +86,7 @@ static enum status load_configs(struct consensus *c, struct opening *o, struct e
         o->configs[o->config_count++] =
             (struct raft_config_at){.index = found->configs[i].index, .config = m.config};
         members_said(c, found->configs[i].index, &m);
+        forget_place_of_backup(c, &m);
     }
     return STATUS_OK;
 }

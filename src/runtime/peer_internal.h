@@ -10,10 +10,10 @@
 #include "base/prng.h"
 #include "base/queue.h"
 #include "runtime/listen_rest.h"
-#include "runtime/peer_socket.h"
 #include "runtime/lookup.h"
 #include "runtime/peer.h"
 #include "runtime/peer_hello.h"
+#include "runtime/peer_socket.h"
 #include "runtime/stream.h"
 
 #define LINKS_MAX 64               /* two channels to each node of the consensus half's book */

@@ -5,6 +5,7 @@ import re
 from typing import Any
 
 from avow import Cluster, Node, free_ports
+from backup_tests import backup, check
 from snapshot_tests import wait_for
 from tls_tests import Secure, certificate
 
@@ -58,4 +59,24 @@ def nodes_meet_on_any_address_of_bind() -> None:
         assert all("cannot use an address" not in node.log_tail(1000) for node in cluster.nodes)
 
 
-TESTS = [nodes_meet_on_any_address_of_bind, each_node_may_have_any_ports, sentinel_names_a_node_that_announces_no_host]
+def a_node_restored_elsewhere_leaves_the_old_address() -> None:
+    """Else its clients would be sent to the cluster of the backup, and no new member would find it."""
+    with Cluster(1, namespaces=False, options=["--announce-host", "127.0.0.2"]) as old, \
+            Cluster(2, namespaces=False, options=["--announce-host", ""]) as new:
+        old.form()
+        backup(old.nodes[0], old.directory + "/series")
+        node = new.nodes[0]
+        check("restore", old.directory + "/series", node.home)
+        node.start()
+        new.wait_ready(node)
+        assert node.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any") == [b"127.0.0.1", b"%d" % node.port]
+        new.nodes[1].start()
+        new.add(new.nodes[1])
+        for member in new.nodes:
+            new.restart_often(member, 1)
+        assert new.nodes[1].call("GET", "formed") == b"1"
+        new.check_logs()
+
+
+TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_address_of_bind, each_node_may_have_any_ports,
+         sentinel_names_a_node_that_announces_no_host]
