@@ -2,7 +2,9 @@
 
 #include "test.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
+#include <netdb.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -13,6 +15,33 @@ int socket(int domain, int type, int protocol)
 {
     errno = EAFNOSUPPORT;
     return domain == AF_INET6 ? -1 : (int)syscall(SYS_socket, domain, type, protocol);
+}
+
+/* As with a hosts file that has localhost as ::1, and twice as 127.0.0.1. */
+int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
+                struct addrinfo **found)
+{
+    static struct sockaddr_in6 six = {.sin6_family = AF_INET6};
+    static struct sockaddr_in four = {.sin_family = AF_INET};
+    static struct addrinfo all[3];
+    (void)service;
+    (void)hints;
+    four.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    all[0] = (struct addrinfo){
+        .ai_family = AF_INET6, .ai_addr = (struct sockaddr *)&six, .ai_addrlen = sizeof(six)};
+    all[1] = all[2] = (struct addrinfo){
+        .ai_family = AF_INET, .ai_addr = (struct sockaddr *)&four, .ai_addrlen = sizeof(four)};
+    if (name != NULL && strcmp(name, "localhost") == 0) {
+        all[0].ai_next = &all[1];
+        all[1].ai_next = &all[2];
+    }
+    *found = name != NULL && strcmp(name, "127.0.0.1") == 0 ? &all[1] : &all[0];
+    return 0;
+}
+
+void freeaddrinfo(struct addrinfo *found)
+{
+    (void)found;
 }
 
 /* 0: it is refused. */
