@@ -100,10 +100,11 @@ static void judge(struct consensus *c, struct digest_row *row)
 {
     uint64_t digest;
     if (!row_majority(c, row, &digest)) {
-        if (has_all_voters(c, row) && !row->is_alarmed)
+        if (!row->is_alarmed && has_all_voters(c, row)) {
             log_error("digest", "the states of the nodes differ, and no majority agrees: compare "
                       "RAFT DIGEST of all nodes", "index=%" PRIu64, row->index);
-        row->is_alarmed = row->is_alarmed || has_all_voters(c, row);
+            row->is_alarmed = true;
+        }
         return;
     }
     for (uint32_t i = 0; i < row->count; i++) {

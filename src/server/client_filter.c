@@ -1,5 +1,6 @@
 #include "server/client_filter.h"
 
+#include "server/listen.h"
 #include "server/local.h"
 
 void client_flags(const struct conn *c, char flags[static CLIENT_FLAGS_MAX])
@@ -194,17 +195,6 @@ static bool is_one_of(const struct client_term *ids, uint64_t wanted)
     return false;
 }
 
-/* "192.0.2.1:80", "[::1]:80": the address without its port. */
-static bool is_ip(struct bytes wanted, const char *address)
-{
-    const char *colon = strrchr(address, ':');
-    const size_t size = colon == NULL ? strlen(address) : (size_t)(colon - address);
-    struct bytes ip = bytes_of(address, size);
-    if (ip.size > 2 && *bytes_data(ip) == '[')
-        ip = bytes_of(address + 1, ip.size - 2);
-    return bytes_equal(wanted, ip);
-}
-
 static bool has_flags(struct bytes wanted, const struct conn *c)
 {
     char flags[CLIENT_FLAGS_MAX];
@@ -230,7 +220,7 @@ static bool fits(const struct client_term *term, enum client_trait trait, const 
     case TRAIT_USER: return term->number == session->user;
     case TRAIT_ADDRESS: return is_text(term->text, c->address);
     case TRAIT_LOCAL_ADDRESS: return is_text(term->text, c->local_address);
-    case TRAIT_IP: return is_ip(term->text, c->address);
+    case TRAIT_IP: return bytes_equal(term->text, address_host(c->address));
     case TRAIT_NAME: return is_text(term->text, session->name);
     case TRAIT_LIBRARY: return is_text(term->text, session->library_name);
     case TRAIT_LIBRARY_VERSION: return is_text(term->text, session->library_version);

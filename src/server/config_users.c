@@ -85,8 +85,7 @@ void config_clear_users(struct config *c)
 {
     for (size_t i = 0; i < c->user_count; i++) {
         acl_user_free(c->users[i]);
-        if (c->users_with_channels[i] != NULL)
-            acl_user_free(c->users_with_channels[i]);
+        acl_user_free(c->users_with_channels[i]);
     }
     free(c->users_with_channels);
     free(c->users);

@@ -3,6 +3,8 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
+#include "server/listen.h"
+
 #define SECOND_US UINT64_C(1000000)
 
 /* What one wrong password costs, and how many may be owed at once. */
@@ -15,13 +17,8 @@ uint64_t guesses_address(const char *text)
 {
     char host[64];
     uint8_t bytes[sizeof(struct in6_addr)];
-    const char *colon = strrchr(text, ':');
-    size_t size = colon == NULL ? strlen(text) : (size_t)(colon - text);
-    if (size > 2 && text[0] == '[' && text[size - 1] == ']') {
-        text++;
-        size -= 2;
-    }
-    snprintf(host, sizeof(host), "%.*s", (int)MIN(size, sizeof(host) - 1), text);
+    const struct bytes name = address_host(text);
+    snprintf(host, sizeof(host), "%.*s", (int)name.size, (const char *)name.data);
     if (inet_pton(AF_INET, host, bytes) == 1)
         return UINT64_C(1) << 32 | (uint64_t)bytes[0] << 24 | (uint64_t)bytes[1] << 16 |
                (uint64_t)bytes[2] << 8 | bytes[3];

@@ -180,3 +180,12 @@ bool is_loopback(const struct sockaddr_storage *address)
     return IN6_IS_ADDR_LOOPBACK(&in6.sin6_addr) ||
            (IN6_IS_ADDR_V4MAPPED(&in6.sin6_addr) && in6.sin6_addr.s6_addr[12] == 127);
 }
+
+struct bytes address_host(const char *address)
+{
+    const char *colon = strrchr(address, ':');
+    const size_t size = colon == NULL ? strlen(address) : (size_t)(colon - address);
+    if (size > 2 && address[0] == '[' && address[size - 1] == ']')
+        return bytes_of(address + 1, size - 2);
+    return bytes_of(address, size);
+}

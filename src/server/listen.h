@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <sys/socket.h>
+#include "base/bytes.h"
 #include "base/status.h"
 
 #define LISTEN_SOCKETS_MAX 16
@@ -26,5 +27,7 @@ void listen_close(struct listen_sockets *sockets);
 
 /* From this machine: a socket file, too. */
 bool is_loopback(const struct sockaddr_storage *address);
+/* Of a connection's "192.0.2.1:80" or "[::1]:80": without port and brackets. Borrowed. */
+struct bytes address_host(const char *address);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "server/cluster_nodes.h"
+#include "server/listen.h"
 #include "server/local.h"
 #include "server/node.h"
 #include "server/pending.h"
@@ -93,17 +94,6 @@ static void finish_others(struct server *s, struct exec *x, const struct cluster
     reply_array_end(x, begun, told);
 }
 
-/* Where c has reached this node, without port and brackets. */
-static void local_host(const struct conn *c, char host[static HOST_MAX])
-{
-    const char *address = c->local_address, *colon = strrchr(address, ':');
-    const int brackets = *address == '[';
-    if (colon == NULL || c->is_unix)
-        strcpy(host, "127.0.0.1");
-    else
-        snprintf(host, HOST_MAX, "%.*s", (int)(colon - address) - 2 * brackets, address + brackets);
-}
-
 static void finish_sentinel(struct server *s, struct conn *c, struct exec *x)
 {
     char own_host[HOST_MAX];
@@ -113,7 +103,8 @@ static void finish_sentinel(struct server *s, struct conn *c, struct exec *x)
         raft_not_in_a_cluster(x);
         return;
     }
-    local_host(c, own_host);
+    const struct bytes reached = c->is_unix ? BYTES("127.0.0.1") : address_host(c->local_address);
+    snprintf(own_host, sizeof(own_host), "%.*s", (int)reached.size, (const char *)reached.data);
     for (uint32_t i = 0; i < count; i++) /* only clients of Redis Cluster know what "" means */
         if (nodes[i].is_self && *nodes[i].host == '\0')
             nodes[i].host = own_host;

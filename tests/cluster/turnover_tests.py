@@ -1,4 +1,4 @@
-"""turnover_tests.py -- more nodes come and go than any table of a node has places. AVOW_TURNOVER sets how many."""
+"""turnover_tests.py -- more nodes come and go than a node's tables of addresses and ports hold. AVOW_TURNOVER sets how many."""
 from __future__ import annotations
 
 import contextlib

@@ -211,6 +211,16 @@ static void read_manifest(const struct scene *s, uint64_t number, struct backup_
     MUST(backup_manifest_read(s->place.disk, path, m, error));
 }
 
+static void assert_sound(const struct scene *s, uint64_t number)
+{
+    struct backup_manifest m;
+    char path[DISK_PATH_MAX];
+    read_manifest(s, number, &m, path);
+    for (uint32_t i = 0; i < m.count; i++)
+        MUST(backup_take(s->place.disk, path, &m.files[i], NULL, error));
+    backup_manifest_clear(&m);
+}
+
 static uint64_t whole_backups(const struct scene *s)
 {
     struct buf numbers = {0};
@@ -295,8 +305,6 @@ static void a_backup_is_whole_or_not_there(void **state)
     uint64_t shared, interrupted = 0;
     for (uint64_t at = 1;; at++) {
         struct scene s;
-        struct backup_manifest m;
-        char path[DISK_PATH_MAX];
         scene_open(&s, PLACE_MEM);
         MUST(make_backup(&s, 10, &shared, error));
         kv_mem_disk_fault(s.place.mem, at % 2 == 0 ? KV_MEM_DIE : KV_MEM_FAIL, at / 2 + 1);
@@ -306,12 +314,8 @@ static void a_backup_is_whole_or_not_there(void **state)
         interrupted += status != STATUS_OK;
         const uint64_t whole = whole_backups(&s);
         assert_true(whole == 2 || (whole == 1 && status != STATUS_OK));
-        for (uint64_t number = 1; number <= whole; number++) {
-            read_manifest(&s, number, &m, path);
-            for (uint32_t i = 0; i < m.count; i++)
-                MUST(backup_take(s.place.disk, path, &m.files[i], NULL, error));
-            backup_manifest_clear(&m);
-        }
+        for (uint64_t number = 1; number <= whole; number++)
+            assert_sound(&s, number);
         MUST(make_backup(&s, 30, &shared, error));
         assert_int_equal(whole_backups(&s), whole + 1);
         scene_close(&s);
@@ -341,16 +345,6 @@ static void other_places_are_refused(void **state)
     strcpy(s.dir, s.place.dir); /* relative */
     assert_int_equal(make_backup(&s, 10, &shared, NULL), STATUS_INVALID);
     scene_close(&s);
-}
-
-static void assert_sound(const struct scene *s, uint64_t number)
-{
-    struct backup_manifest m;
-    char path[DISK_PATH_MAX];
-    read_manifest(s, number, &m, path);
-    for (uint32_t i = 0; i < m.count; i++)
-        MUST(backup_take(s->place.disk, path, &m.files[i], NULL, error));
-    backup_manifest_clear(&m);
 }
 
 static void damage_is_not_passed_on_to_the_next_backup(void **state)
