@@ -22,7 +22,7 @@ enum status {
     STATUS_TIMEOUT,
 };
 
-#define ERROR_TEXT_MAX 320
+#define ERROR_TEXT_MAX 512
 
 /* Filled at the deepest place that knows what happened. */
 struct error {

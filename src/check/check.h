@@ -24,6 +24,7 @@ struct node_dir {
     /* of the state; zeros without one */
     uint64_t applied_index, applied_term, clock_ms, digest;
     uint64_t keys;
+    struct buf applied_config; /* payload of its newest CONFIG entry */
     struct members members; /* the newest configuration that log or state know */
     uint64_t members_index; /* 0: none, or older than the log */
     bool has_members;
@@ -33,10 +34,16 @@ struct node_dir {
 /* read_only false: the log is opened for a change, which counts a life. */
 enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only,
                           struct error *e) MUST_CHECK;
+/* For a log that may be damaged or gone: it is opened unchecked, or .log is NULL and *log_error
+ * says why. Of .recovered the hash key is always there. */
+enum status node_dir_open_remains(struct node_dir *n, const char *dir, struct error *log_error,
+                                  struct error *e) MUST_CHECK;
 void node_dir_close(struct node_dir *n);
 
 /* The term of the entry at index, 0: not in the log. */
 uint64_t node_dir_term(const struct node_dir *n, uint64_t index);
+/* The log lacks the state's last entry, and so counts for nothing (§3.8 step 3). */
+bool node_dir_state_is_ahead(const struct node_dir *n);
 
 /* "1=host:port 2=host:port": the nodes of a set. */
 void describe_nodes(const struct node_dir *n, const struct raft_set *set, struct buf *to);
@@ -54,7 +61,8 @@ int check_verify(struct node_dir *n);
 /* Makes a new cluster, of this node alone, of what the directory holds. confirmed false: says what
  * would happen, and does nothing. */
 int check_recover(struct node_dir *n, bool confirmed);
-
+/* Makes the directory to of the state in dir and as much of its log as can be read. */
+int check_salvage(const char *dir, const char *to);
 
 struct skip_options {
     uint64_t index, term; /* term 0: not said */

@@ -39,7 +39,9 @@ int check_info(struct node_dir *n)
 {
     const struct log_recovered *r = &n->recovered;
     if (r->identity.node_id == 0) {
-        printf("node       none: this directory was never introduced to a cluster\n");
+        printf("node       none: %s\n",
+               n->applied_index == 0 ? "this directory was never introduced to a cluster"
+                                     : "the log of this state is lost (avow-check salvage)");
         return 0;
     }
     printf("node       %" PRIu64 "\n", r->identity.node_id);

@@ -25,6 +25,9 @@ static const char help[] =
     "       avow-check recover DIR --new-cluster [--yes]\n"
     "                                                the majority is lost for good: makes a new\n"
     "                                                cluster of this node, tells what is lost\n"
+    "       avow-check salvage DIR NEW               the log is damaged or gone, and no other\n"
+    "                                                node has the data: makes the directory NEW\n"
+    "                                                of a new cluster of what can be read\n"
     "       avow-check skip DIR INDEX [--term T] [--yes]\n"
     "                                                an entry ends every node: takes it out of\n"
     "                                                this node's log; do it on all of them\n"
@@ -37,8 +40,8 @@ static const char help[] =
     "                                                node's start\n"
     "       avow-check --version, --help\n"
     "\n"
-    "The node must not run. Only recover and skip change anything, only restore makes\n"
-    "anything.\n";
+    "The node must not run. Only recover and skip change anything, only restore and\n"
+    "salvage make anything.\n";
 
 int check_failed(const struct error *e)
 {
@@ -178,6 +181,14 @@ static int run_restore(int argc, char **argv)
     return wrong != NULL ? usage_error(wrong) : check_restore(&options);
 }
 
+static int run_salvage(int argc, char **argv)
+{
+    if (argc != 4 || argv[3][0] == '-')
+        return usage_error("salvage takes a node's directory and a directory to make");
+    disk_trim_slashes(argv[3]);
+    return check_salvage(argv[2], argv[3]);
+}
+
 int main(int argc, char **argv)
 {
     static const char *const commands[] = {"info", "log", "verify", "recover", "skip"};
@@ -193,6 +204,8 @@ int main(int argc, char **argv)
         return usage_error("a command and a directory are expected");
     if (strcmp(argv[1], "restore") == 0)
         return run_restore(argc, argv);
+    if (strcmp(argv[1], "salvage") == 0)
+        return run_salvage(argc, argv);
     struct error e = {0};
     enum backup_kind backup = BACKUP_NONE;
     if (argc == 3 && strcmp(argv[1], "verify") == 0 &&

@@ -10,6 +10,7 @@
 #include "keyspace/keyspace.h"
 #include "kv/disk.h"
 #include "kv/kv.h"
+#include "kv/state_store.h"
 #include "machine/entry.h"
 
 #define CACHE_BYTES ((size_t)1 << 20)
@@ -63,8 +64,10 @@ static void read_state(struct node_dir *n)
     for (uint32_t db = 0; db < keyspace_database_count(k); db++)
         n->keys += keyspace_size(k, db);
     struct bytes config;
-    if (keyspace_system_get(k, BYTES("config"), &config))
+    if (keyspace_system_get(k, BYTES("config"), &config)) {
+        buf_append_bytes(&n->applied_config, config);
         take_members(n, 0, config);
+    }
     keyspace_close(k);
     cache_free(cache);
 }
@@ -91,13 +94,41 @@ enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only, s
     if (status != STATUS_OK)
         return status;
     read_state(n);
-    for (size_t i = 0; i < n->recovered.config_count; i++)
+    for (size_t i = 0; !node_dir_state_is_ahead(n) && i < n->recovered.config_count; i++)
         take_members(n, n->recovered.configs[i].index, n->recovered.configs[i].config);
+    return STATUS_OK;
+}
+
+enum status node_dir_open_remains(struct node_dir *n, const char *dir, struct error *log_error,
+                                  struct error *e)
+{
+    *n = (struct node_dir){.disk = disk_real(), .dir = dir};
+    const struct log_store_options options = {.disk = n->disk, .dir = dir, .read_only = true,
+                                              .unchecked = true};
+    struct log_identity *identity = &n->recovered.identity;
+    struct error cause;
+    bool has_state;
+    enum status status = disk_exists(n->disk, dir, "state/CURRENT", &has_state, e);
+    if (status == STATUS_OK && !has_state)
+        return fail(e, STATUS_NOT_FOUND, "%.200s has no file state/CURRENT", dir);
+    if (status == STATUS_OK)
+        status = disk_lock(dir, &n->lock, e);
+    if (status == STATUS_OK)
+        status = open_state(n, e);
+    if (status != STATUS_OK)
+        return status;
+    const bool has_key = log_store_open(&options, &n->log, &n->recovered, log_error) == STATUS_OK &&
+                         identity->node_id != 0;
+    if (!has_key && state_hash_key_read(n->disk, dir, identity->hash_key, &cause) != STATUS_OK)
+        return fail(e, cause.status, "the state cannot be read without its hash key, which the log"
+                    " does not give: %.300s", cause.text);
+    read_state(n);
     return STATUS_OK;
 }
 
 void node_dir_close(struct node_dir *n)
 {
+    buf_clear(&n->applied_config);
     kv_close(n->state);
     log_store_close(n->log);
     log_recovered_clear(&n->recovered);
@@ -115,6 +146,12 @@ uint64_t node_dir_term(const struct node_dir *n, uint64_t index)
     for (size_t i = 0; i < r->run_count && r->runs[i].first <= index; i++)
         term = r->runs[i].term;
     return term;
+}
+
+bool node_dir_state_is_ahead(const struct node_dir *n)
+{
+    return n->applied_index >= n->recovered.base_index &&
+           node_dir_term(n, n->applied_index) != n->applied_term;
 }
 
 void describe_nodes(const struct node_dir *n, const struct raft_set *set, struct buf *to)

@@ -14,9 +14,21 @@
 #include "check/check.h"
 #include "machine/entry.h"
 
+struct position {
+    uint64_t index, term;
+};
+
+static struct position last_entry(const struct node_dir *n)
+{
+    if (node_dir_state_is_ahead(n))
+        return (struct position){n->applied_index, n->applied_term};
+    return (struct position){n->recovered.last_index, node_dir_term(n, n->recovered.last_index)};
+}
+
 static void explain(const struct node_dir *n)
 {
     const struct log_recovered *r = &n->recovered;
+    const struct position last = last_entry(n);
     struct buf others = {0};
     describe_nodes(n, &n->members.config.incoming, &others);
     printf("This makes a new cluster of node %" PRIu64 " alone. The old one's voters: %.*s.\n",
@@ -24,11 +36,11 @@ static void explain(const struct node_dir *n)
     printf("Kept: everything up to entry %" PRIu64 " of term %" PRIu64 ". What lies behind entry %"
            PRIu64 ",\n      where the state ends, may or may not have been acknowledged: it will\n"
            "      count as committed.\n",
-           r->last_index, node_dir_term(n, r->last_index), n->applied_index);
+           last.index, last.term, n->applied_index);
     printf("Lost: whatever the others acknowledged behind entry %" PRIu64 ". If another directory\n"
            "      is left, look there too (avow-check info), and recover the one whose last entry\n"
            "      has the highest term, among equal ones the highest number.\n",
-           r->last_index);
+           last.index);
     printf("The other members must never serve again: empty their directories, and add them anew\n"
            "      with RAFT ADD.\n");
     buf_clear(&others);
@@ -45,11 +57,12 @@ void members_alone(const struct members *m, uint64_t self, struct buf *payload)
 static enum status write_new(struct node_dir *n, struct error *e)
 {
     const struct log_recovered *r = &n->recovered;
+    const struct position last = last_entry(n);
     struct log_identity identity = r->identity;
     prng_secret(identity.cluster_id, sizeof(identity.cluster_id));
     prng_secret(&identity.incarnation, sizeof(identity.incarnation));
-    const uint64_t index = r->last_index + 1;
-    const uint64_t term = MAX(r->hard_state.current_term, node_dir_term(n, r->last_index)) + 1;
+    const uint64_t index = last.index + 1;
+    const uint64_t term = MAX(r->hard_state.current_term, last.term) + 1;
     struct buf payload = {0};
     members_alone(&n->members, r->identity.node_id, &payload);
     const struct log_hard_state hard = {.current_term = term};
@@ -57,9 +70,12 @@ static enum status write_new(struct node_dir *n, struct error *e)
     const struct log_config config = {index, buf_bytes(&payload)};
     const struct log_write write = {.hard_state = &hard, .first = index, .entries = &entry,
                                     .entry_count = 1, .configs = &config, .config_count = 1};
+    const struct log_reset reset = {last.index, last.term, buf_bytes(&n->applied_config), &hard};
     /* The name first: killed in between, the node belongs to a cluster that nobody else is in, with
      * the old configuration, and recover can be called again. */
     enum status status = log_store_rename(n->log, &identity, e);
+    if (status == STATUS_OK && node_dir_state_is_ahead(n))
+        status = log_store_reset(n->log, &reset, e);
     if (status == STATUS_OK)
         status = log_store_write(n->log, &write, 1, e);
     buf_clear(&payload);

@@ -29,8 +29,7 @@ enum status restore_log_archive(struct restore_log *l, const char *dir, struct e
     enum status status = restore_log_open(l, dir, e);
     if (status == STATUS_OK)
         status = disk_list(l->disk, dir, &names, e);
-    const char *name = (const char *)buf_data(&names), *end = name + names.size;
-    for (; status == STATUS_OK && name < end; name += strlen(name) + 1) {
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
         if (strncmp(name, "node-", 5) != 0)
             continue;
         status = disk_join(path, dir, name, e);

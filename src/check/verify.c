@@ -40,8 +40,10 @@ static int verify_state(struct node_dir *n)
 {
     struct census census = {.rows = 0};
     struct error e;
-    if (count_rows(n, &census, &e) != STATUS_OK ||
-        machine_verify(n->state, n->recovered.identity.hash_key, NULL, &e) != STATUS_OK) {
+    enum status status = count_rows(n, &census, &e);
+    if (status == STATUS_OK && census.rows > 0) /* none before the first flush */
+        status = machine_verify(n->state, n->recovered.identity.hash_key, NULL, &e);
+    if (status != STATUS_OK) {
         printf("WRONG: state: %s\n", e.text);
         return 1;
     }

@@ -69,11 +69,16 @@ static uint64_t due_hash(const struct verify *v, uint64_t deadline, struct bytes
     return verify_hash(v, bytes_of(first, sizeof(first)), db_pos_name);
 }
 
+static bool is_in_place(struct bytes key, const uint8_t *hash_key)
+{
+    return key.size >= META_KEY_NAME &&
+           meta_key_position(key) == meta_position(hash_key, bytes_from(key, META_KEY_NAME));
+}
+
 static bool key_row(struct verify *v, struct bytes key, struct bytes value)
 {
     struct meta m;
-    if (key.size < META_KEY_NAME ||
-        meta_key_position(key) != meta_position(v->hash_key, bytes_from(key, META_KEY_NAME)))
+    if (!is_in_place(key, v->hash_key))
         return verify_wrong(v, "it is not where its name belongs");
     if (!meta_parse(key, value, &m) || m.type < TYPE_STRING || m.type > TYPE_ARRAY ||
         m.encoding > ENCODING_SLICED_ARRAY || m.fields.size > META_FIELDS_MAX)
@@ -250,5 +255,15 @@ enum status keyspace_verify(struct kv *kv, const uint8_t hash_key[SIPHASH_KEY_SI
     buf_clear(&v->row);
     buf_clear(&v->front);
     free(v);
+    return status;
+}
+
+enum status keyspace_fits_hash_key(struct kv *kv, const uint8_t hash_key[SIPHASH_KEY_SIZE],
+                                   bool *fits, struct error *e)
+{
+    struct kv_iterator *keys = kv_iterate_once(kv, (struct kv_range){BYTES("K"), BYTES("L")});
+    *fits = !kv_iterator_first(keys) || is_in_place(kv_iterator_key(keys), hash_key);
+    const enum status status = kv_iterator_status(keys, e);
+    kv_iterator_free(keys);
     return status;
 }

@@ -193,8 +193,7 @@ enum status backup_list(struct disk *disk, const char *dir, struct buf *numbers,
         status = disk_size(disk, path, &size, e);
     if (status == STATUS_OK)
         status = disk_list(disk, dir, &names, e);
-    const char *name = (const char *)buf_data(&names), *end = name + names.size;
-    for (; status == STATUS_OK && name < end; name += strlen(name) + 1) {
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
         char *rest;
         const uint64_t number = strtoull(name, &rest, 10);
         if (*rest == '\0' && number > 0 && number < UINT32_MAX && strlen(name) >= 6)

@@ -35,9 +35,23 @@ enum status disk_list(struct disk *d, const char *path, struct buf *names, struc
     return d->ops->list(d, path, names, e);
 }
 
+bool disk_next_name(const struct buf *names, const char **name)
+{
+    const char *const first = (const char *)buf_data(names);
+    *name = *name == NULL ? first : *name + strlen(*name) + 1;
+    return (size_t)(*name - first) < names->size;
+}
+
 enum status disk_remove(struct disk *d, const char *path, struct error *e)
 {
     return d->ops->remove(d, path, e);
+}
+
+enum status disk_remove_in(struct disk *d, const char *dir, const char *name, struct error *e)
+{
+    char path[DISK_PATH_MAX];
+    const enum status status = disk_join(path, dir, name, e);
+    return status == STATUS_OK ? disk_remove(d, path, e) : status;
 }
 
 enum status disk_rename(struct disk *d, const char *from, const char *to, struct error *e)
@@ -98,6 +112,14 @@ enum status disk_resolve(struct disk *d, const char *path, char to[static DISK_P
 enum status disk_space(struct disk *d, const char *path, uint64_t *free_bytes, struct error *e)
 {
     return d->ops->space(d, path, free_bytes, e);
+}
+
+enum status disk_space_in(struct disk *d, const char *dir, const char *name, uint64_t *free_bytes,
+                          struct error *e)
+{
+    char path[DISK_PATH_MAX];
+    const enum status status = disk_join(path, dir, name, e);
+    return status == STATUS_OK ? disk_space(d, path, free_bytes, e) : status;
 }
 
 bool disk_claim(struct disk *d, uint64_t bytes, uint64_t room)

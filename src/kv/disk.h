@@ -33,9 +33,13 @@ enum status disk_make_dir(struct disk *d, const char *path, struct error *e) MUS
  * which file systems have at their root. NOT_FOUND. */
 enum status disk_list(struct disk *d, const char *path, struct buf *names,
                       struct error *e) MUST_CHECK;
+/* Steps through such names, from *name = NULL on; false behind the last. */
+bool disk_next_name(const struct buf *names, const char **name);
 
 /* Removes a file, or a directory with all in it, durably; fine when there is none. */
 enum status disk_remove(struct disk *d, const char *path, struct error *e) MUST_CHECK;
+enum status disk_remove_in(struct disk *d, const char *dir, const char *name,
+                           struct error *e) MUST_CHECK;
 
 /* Renames a file or directory durably, both in one file system. A file replaces a file; a directory
  * must not be there. NOT_FOUND. */
@@ -79,6 +83,8 @@ enum status disk_resolve(struct disk *d, const char *path, char to[static DISK_P
 /* Bytes that may still be written under path. */
 enum status disk_space(struct disk *d, const char *path, uint64_t *free_bytes,
                        struct error *e) MUST_CHECK;
+enum status disk_space_in(struct disk *d, const char *dir, const char *name, uint64_t *free_bytes,
+                          struct error *e) MUST_CHECK;
 
 /* Threads that write much to a node's directory claim the bytes first, so that no two count on the
  * same free space. false, and nothing is claimed: with the others' claims they are more than room.

@@ -360,6 +360,7 @@ struct disk *disk_real(void)
 {
     static const struct disk_ops ops = {
         .open_kv = kv_rocks_open,
+        .destroy_kv = kv_rocks_destroy,
         .make_dir = real_make_dir,
         .list = real_list,
         .remove = real_remove,

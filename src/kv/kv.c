@@ -14,6 +14,11 @@ enum status kv_open(struct disk *d, const struct kv_options *options, struct kv 
     return d->ops->open_kv(d, options, kv, e);
 }
 
+enum status kv_destroy(struct disk *d, const char *path, struct error *e)
+{
+    return d->ops->destroy_kv(d, path, e);
+}
+
 void kv_close(struct kv *kv)
 {
     if (kv != NULL)

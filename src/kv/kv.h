@@ -45,6 +45,10 @@ struct kv_range {
 enum status kv_open(struct disk *d, const struct kv_options *options, struct kv **kv,
                     struct error *e) MUST_CHECK;
 
+/* Removes a database that is not open, durably; fine when there is none. Others' files in its
+ * directory stay, and so does a mount point or a symbolic link. */
+enum status kv_destroy(struct disk *d, const char *path, struct error *e) MUST_CHECK;
+
 /* No iterator may be left. NULL is fine. */
 void kv_close(struct kv *kv);
 

@@ -53,6 +53,7 @@ struct disk_mark {
 struct disk_ops {
     enum status (*open_kv)(struct disk *d, const struct kv_options *options, struct kv **kv,
                            struct error *e);
+    enum status (*destroy_kv)(struct disk *d, const char *path, struct error *e);
     enum status (*make_dir)(struct disk *d, const char *path, struct error *e);
     enum status (*list)(struct disk *d, const char *path, struct buf *names, struct error *e);
     enum status (*remove)(struct disk *d, const char *path, struct error *e);
@@ -76,5 +77,6 @@ struct disk_ops {
 /* kv_rocks.c's part of the real disk. */
 enum status kv_rocks_open(struct disk *d, const struct kv_options *options, struct kv **kv,
                           struct error *e) MUST_CHECK;
+enum status kv_rocks_destroy(struct disk *d, const char *path, struct error *e) MUST_CHECK;
 
 #endif

@@ -508,6 +508,7 @@ static void mem_mark_close(struct disk_mark *mark)
 
 static const struct disk_ops mem_disk_ops = {
     .open_kv = mem_open_kv,
+    .destroy_kv = mem_remove,
     .make_dir = mem_make_dir,
     .list = mem_list,
     .remove = mem_remove,

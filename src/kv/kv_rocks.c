@@ -121,12 +121,15 @@ static enum status look_for_database(struct disk *d, const struct kv_options *op
         return status;
     struct buf names = {0};
     status = disk_list(d, options->path, &names, e);
-    const char *name = (const char *)buf_data(&names);
-    const char *end = name + names.size;
-    for (; status == STATUS_OK && name < end; name += strlen(name) + 1)
-        if (string_has_suffix(name, ".sst") || string_has_suffix(name, ".log"))
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
+        const char *const suffix = name + strspn(name, "0123456789");
+        if (strcmp(suffix, ".sst") == 0 || strcmp(suffix, ".log") == 0)
             status = fail(e, STATUS_CORRUPT, "%.200s: has %.40s but no file CURRENT",
                           options->path, name);
+        else if (string_has_suffix(name, ".log")) /* who rotates it would cut the WAL too */
+            status = fail(e, STATUS_INVALID, "%.200s is needed for data, but holds %.40s: give the"
+                          " node a directory of its own (dir)", options->path, name);
+    }
     buf_clear(&names);
     return status;
 }
@@ -159,9 +162,7 @@ enum status rocks_bytes_in_files(struct kv_rocks *k, const char *suffix, uint64_
 {
     struct buf names = {0};
     enum status status = disk_list(k->disk, k->path, &names, e);
-    const char *name = (const char *)buf_data(&names);
-    const char *end = name + names.size;
-    for (; status == STATUS_OK && name < end; name += strlen(name) + 1) {
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
         char path[DISK_PATH_MAX];
         uint64_t size = 0;
         if (!string_has_suffix(name, suffix))
@@ -252,6 +253,22 @@ enum status kv_rocks_open(struct disk *d, const struct kv_options *options, stru
     }
     *kv = &k->base;
     return STATUS_OK;
+}
+
+enum status kv_rocks_destroy(struct disk *d, const char *path, struct error *e)
+{
+    char *text = NULL;
+    uint64_t size;
+    enum status status = disk_size(d, path, &size, e);
+    if (status != STATUS_OK)
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    rocksdb_options_t *options = rocksdb_options_create();
+    rocksdb_destroy_db(options, path, &text);
+    rocksdb_options_destroy(options);
+    status = rocks_failed(path, text, e);
+    if (status == STATUS_OK) /* RocksDB removes it if it can, and syncs nothing */
+        status = disk_make_dir(d, path, e);
+    return status == STATUS_OK ? disk_sync(d, path, e) : status;
 }
 
 static void rocks_close(struct kv *kv)

@@ -12,14 +12,17 @@
 
 enum status log_damaged(const struct log_store *store, struct error *e, const char *format, ...)
 {
-    char what[160];
+    char what[220];
     va_list args;
     va_start(args, format);
     vsnprintf(what, sizeof(what), format, args);
     va_end(args);
+    if (store->unchecked)
+        return fail(e, STATUS_CORRUPT, "%.80s: %s", store->path, what);
     return fail(e, STATUS_CORRUPT,
-                "%.80s: %s. This node may have forgotten what it promised: remove its state and log"
-                " together, and let it join again as a new node",
+                "%.80s: %s. This node may have forgotten what it promised. If no other node has"
+                " the data, use avow-check salvage; else remove its state and log together, and"
+                " log.mark, and let it join again as a new node",
                 store->path, what);
 }
 
@@ -218,7 +221,7 @@ static enum status recover_number(struct log_store *store, struct buf *value, st
     } else if (status != STATUS_NOT_FOUND) {
         return status;
     }
-    if (store->number < mark)
+    if (store->number < mark && !store->unchecked)
         return log_damaged(store, e,
                            "ends with write %" PRIu64 ", but log.mark says that write %" PRIu64
                            " was durable",
@@ -283,8 +286,9 @@ enum status log_recover(struct log_store *store, struct log_recovered *recovered
     if (status == STATUS_OK)
         status = recover_single_rows(store, recovered, &value, e);
     buf_clear(&value);
-    if (status == STATUS_OK)
-        status = recover_tables(store, recovered, e);
+    if (status != STATUS_OK || store->unchecked)
+        return status;
+    status = recover_tables(store, recovered, e);
     if (status != STATUS_OK)
         return status;
 

@@ -13,6 +13,7 @@
 
 #define COMPRESS_BYTES_MIN 2048 /* of a payload: a sync writes a page anyway */
 #define UNTRIED_ENTRIES 15      /* after one that did not compress */
+#define MARK_FILE "log.mark"
 #define LOG_BLOCK_CACHE_BYTES (8u << 20)
 
 static struct kv_change *batch_add(struct log_store *store, enum kv_change_kind kind)
@@ -379,13 +380,11 @@ enum status log_store_read(struct log_store *store, const struct log_range *rang
     const enum status status = read_rows(store, rows, range, block, e);
     buf_clear(&block->scratch);
     kv_iterator_free(rows);
-    if (status != STATUS_OK)
-        return status;
     for (size_t i = 0; i < block->count; i++)
         block->entries[i].payload.data =
             buf_data(&block->memory) + (uintptr_t)block->entries[i].payload.data;
-    if (block->count > 0)
-        return STATUS_OK;
+    if (status != STATUS_OK || block->count > 0)
+        return status;
     if (atomic_load(&store->cuts) == cuts)
         return log_damaged(store, e, "entry %" PRIu64 " is missing", range->from);
     return fail(e, STATUS_NOT_FOUND, "entry %" PRIu64 " has just gone", range->from);
@@ -425,9 +424,9 @@ static enum status open_files(struct log_store *store, const struct log_store_op
                               struct error *e)
 {
     char mark_path[DISK_PATH_MAX];
-    enum status status = disk_join(store->path, options->dir, "log", e);
+    enum status status = disk_join(store->path, options->dir, LOG_DIR, e);
     if (status == STATUS_OK)
-        status = disk_join(mark_path, options->dir, "log.mark", e);
+        status = disk_join(mark_path, options->dir, MARK_FILE, e);
     if (status != STATUS_OK)
         return status;
     const struct kv_options kv_options = {
@@ -452,7 +451,9 @@ static enum status open_files(struct log_store *store, const struct log_store_op
 enum status log_store_open(const struct log_store_options *options, struct log_store **store,
                            struct log_recovered *recovered, struct error *e)
 {
+    CHECK(options->read_only || !options->unchecked);
     struct log_store *s = xcalloc(1, sizeof(*s));
+    s->unchecked = options->unchecked;
     s->boot_of = options->boot_of;
     arena_init(&s->arena);
     *store = NULL;
@@ -462,7 +463,7 @@ enum status log_store_open(const struct log_store_options *options, struct log_s
         status = log_recover(s, recovered, e);
     if (status == STATUS_OK) {
         atomic_store(&s->readable_base, s->base_index);
-        atomic_store(&s->readable_last, s->last_index);
+        atomic_store(&s->readable_last, s->unchecked ? INT64_MAX : s->last_index);
     }
     if (status == STATUS_OK && !options->read_only) {
         put_boot(s, ++recovered->boot);
@@ -487,4 +488,13 @@ void log_store_close(struct log_store *store)
     free(store->changes);
     free(store->configs);
     free(store);
+}
+
+enum status log_store_discard(struct disk *disk, const char *dir, struct error *e)
+{
+    char path[DISK_PATH_MAX];
+    enum status status = disk_join(path, dir, LOG_DIR, e);
+    if (status == STATUS_OK)
+        status = kv_destroy(disk, path, e);
+    return status == STATUS_OK ? disk_remove_in(disk, dir, MARK_FILE, e) : status;
 }

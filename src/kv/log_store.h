@@ -16,6 +16,7 @@
 
 #include "base/buf.h"
 
+#define LOG_DIR "log"
 #define LOG_PAYLOAD_MAX (64u << 20) /* bytes of one entry: far above what Raft proposes */
 
 struct disk;
@@ -29,6 +30,9 @@ struct log_store_options {
     size_t write_buffer_bytes; /* 0 = 4 MiB */
     uint32_t open_files;       /* as in kv_options */
     bool read_only;            /* looks, and changes nothing: no boot is counted; NOT_FOUND */
+    /* With read_only, for a log that may be damaged: of struct log_recovered only identity, hard
+     * state and base are found, and log_store_read() gives entries as far as it can. */
+    bool unchecked;
     /* The boot number under which node proposed the entry; 0 = it did not. A log may hold entries
      * of lives that this directory never saw: a backup's, a copy's. NULL: nobody proposes. */
     uint64_t (*boot_of)(uint64_t node, const struct log_entry *entry);
@@ -115,6 +119,8 @@ struct log_write {
 enum status log_store_open(const struct log_store_options *options, struct log_store **store,
                            struct log_recovered *recovered, struct error *e) MUST_CHECK;
 void log_store_close(struct log_store *store); /* NULL is fine */
+/* Removes the log of the node in dir, which is not open, and its mark. */
+enum status log_store_discard(struct disk *disk, const char *dir, struct error *e) MUST_CHECK;
 
 /* Makes a new directory somebody's. Panics when it is somebody else's. */
 enum status log_store_identify(struct log_store *store, const struct log_identity *identity,
@@ -144,7 +150,8 @@ enum status log_store_write(struct log_store *store, const struct log_write *wri
                             struct error *e) MUST_CHECK;
 
 /* Reads entries from .. to, at most bytes_max of payload, but always one. They replace what is in
- * *block. STATUS_NOT_FOUND: from is compacted away or not written yet. */
+ * *block. STATUS_NOT_FOUND: from is compacted away or not written yet. After any error the block
+ * has the entries before it. */
 struct log_range {
     uint64_t from, to;
     size_t bytes_max;

@@ -15,6 +15,7 @@ struct log_store {
     struct kv *kv;
     struct disk_mark *mark;
     char path[DISK_PATH_MAX]; /* of the database */
+    bool unchecked;           /* see log_store_options */
     bool failed;              /* a write failed: nothing more is written */
     uint64_t number;          /* of the last write */
     bool has_compressed;      /* any entry, ever */

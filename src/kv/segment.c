@@ -111,8 +111,7 @@ enum status segment_list(struct disk *disk, const char *dir, uint64_t cluster,
     struct buf names = {0}, found = {0};
     *list = (struct segment_names){0};
     const enum status status = disk_list(disk, dir, &names, e);
-    const char *name = (const char *)buf_data(&names), *end = name + names.size;
-    for (; status == STATUS_OK && name < end; name += strlen(name) + 1) {
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
         struct segment_name parsed;
         if (segment_name_parse(name, &parsed) && parsed.cluster == cluster)
             buf_append(&found, &parsed, sizeof(parsed));

@@ -1,7 +1,7 @@
 /* state_store.c -- generations of the state database; see state_store.h.
  *
- * The one commit point is the replacement of CURRENT. What it does not name is not there: it is
- * swept at the next open. */
+ * The one commit point is the replacement of CURRENT. A generation that it does not name is not
+ * there: it is swept at the next open. */
 
 #include "kv/state_store.h"
 
@@ -15,6 +15,8 @@
 
 #define CURRENT_NAME "CURRENT"
 #define INCOMING_NAME "incoming"
+#define CHECKPOINT_PREFIX "checkpoint-"
+#define HASH_KEY_PATH STATE_DIR "/HASH-KEY"
 #define CURRENT_BYTES_MAX 32
 
 struct state_store {
@@ -33,7 +35,7 @@ struct state_store {
 static enum status set_paths(struct state_store *s, const struct state_store_options *options,
                              struct error *e)
 {
-    enum status status = disk_join(s->dir, options->dir, "state", e);
+    enum status status = disk_join(s->dir, options->dir, STATE_DIR, e);
     if (status == STATUS_OK)
         status = disk_join(s->current, s->dir, CURRENT_NAME, e);
     if (status == STATUS_OK)
@@ -93,44 +95,94 @@ static enum status open_generation(struct state_store *s, uint64_t generation, b
     return kv_open(s->disk, &options, &s->kv, e);
 }
 
-/* Removes all but CURRENT and the generation in use. */
-static enum status sweep(struct state_store *s, struct error *e)
+/* 0: the name is not that of a generation. */
+static uint64_t generation_named(const char *name)
 {
-    char keep[INT64_DIGITS];
-    snprintf(keep, sizeof(keep), "%" PRIu64, s->generation);
-    struct buf names = {0};
-    enum status status = disk_list(s->disk, s->dir, &names, e);
-    const char *name = (const char *)buf_data(&names);
-    const char *end = name + names.size;
-    for (; status == STATUS_OK && name < end; name += strlen(name) + 1) {
-        if (strcmp(name, CURRENT_NAME) == 0 || strcmp(name, keep) == 0)
-            continue;
-        char path[DISK_PATH_MAX];
-        status = disk_join(path, s->dir, name, e);
-        if (status == STATUS_OK)
-            status = disk_remove(s->disk, path, e);
+    uint64_t number;
+    return bytes_to_uint64(bytes_from_string(name), &number) ? number : 0;
+}
+
+static bool is_left_over(const struct state_store *s, const char *name)
+{
+    const size_t prefix = strlen(CHECKPOINT_PREFIX);
+    const uint64_t generation = generation_named(name);
+    uint64_t id;
+    if (strncmp(name, CHECKPOINT_PREFIX, prefix) == 0)
+        return bytes_to_uint64(bytes_from_string(name + prefix), &id);
+    return (generation != 0 && generation != s->generation) || strcmp(name, INCOMING_NAME) == 0;
+}
+
+/* names: as disk_list() gives them. */
+static enum status sweep(struct state_store *s, const struct buf *names, struct error *e)
+{
+    enum status status = STATUS_OK;
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(names, &name);)
+        if (is_left_over(s, name))
+            status = disk_remove_in(s->disk, s->dir, name, e);
+    return status;
+}
+
+static enum status generation_is_missing(const struct state_store *s, struct error *e)
+{
+    return fail(e, STATUS_CORRUPT, "%.200s names generation %" PRIu64 ", which is not there",
+                s->current, s->generation);
+}
+
+static enum status log_is_missing(const struct state_store *s, struct error *e)
+{
+    return fail(e, STATUS_INVALID, "%.200s holds data, but this node's log is empty. If the log is"
+                " lost and no other node has the data, use avow-check salvage; else remove the"
+                " state, or give the node a directory of its own", s->dir);
+}
+
+/* A CURRENT that is lost or wrong must not cost the generation that it stood for. */
+static enum status check_names(const struct state_store *s, const struct buf *names,
+                               enum state_expected expected, struct error *e)
+{
+    bool has_generation = false;
+    for (const char *name = NULL; disk_next_name(names, &name);) {
+        if (expected == STATE_EMPTY && generation_named(name) != 1 && is_left_over(s, name))
+            return log_is_missing(s, e);
+        has_generation = has_generation || generation_named(name) == s->generation;
     }
+    if (s->generation != 0)
+        return has_generation ? STATUS_OK : generation_is_missing(s, e);
+    return expected == STATE_ONLY_COPY ? fail(e, STATUS_CORRUPT, "%.200s is missing", s->current)
+                                       : STATUS_OK;
+}
+
+static enum status prepare_dir(struct state_store *s, enum state_expected expected, struct error *e)
+{
+    struct buf names = {0};
+    enum status status = disk_make_dir(s->disk, s->dir, e);
+    if (status == STATUS_OK)
+        status = read_current(s, e);
+    if (status == STATUS_OK)
+        status = disk_list(s->disk, s->dir, &names, e);
+    if (status == STATUS_OK)
+        status = check_names(s, &names, expected, e);
+    if (status == STATUS_OK && expected != STATE_EMPTY)
+        status = sweep(s, &names, e);
     buf_clear(&names);
     return status;
 }
 
 static enum status open_current(struct state_store *s, struct error *e)
 {
-    enum status status = disk_make_dir(s->disk, s->dir, e);
-    if (status == STATUS_OK)
-        status = read_current(s, e);
-    if (status == STATUS_OK)
-        status = sweep(s, e);
-    if (status != STATUS_OK)
-        return status;
     if (s->generation == 0) {
-        status = open_generation(s, 1, true, e);
+        const enum status status = open_generation(s, 1, true, e);
         return status == STATUS_OK ? write_current(s, 1, e) : status;
     }
-    status = open_generation(s, s->generation, false, e);
-    if (status == STATUS_NOT_FOUND)
-        return fail(e, STATUS_CORRUPT, "%.200s names generation %" PRIu64 ", which is not there",
-                    s->current, s->generation);
+    const enum status status = open_generation(s, s->generation, false, e);
+    return status == STATUS_NOT_FOUND ? generation_is_missing(s, e) : status;
+}
+
+static enum status check_empty(struct state_store *s, struct error *e)
+{
+    struct kv_iterator *rows = kv_iterate(s->kv, KV_RANGE_ALL);
+    const enum status status =
+        kv_iterator_first(rows) ? log_is_missing(s, e) : kv_iterator_status(rows, e);
+    kv_iterator_free(rows);
     return status;
 }
 
@@ -145,7 +197,11 @@ enum status state_store_open(const struct state_store_options *options, struct s
     *store = NULL;
     enum status status = set_paths(s, options, e);
     if (status == STATUS_OK)
+        status = prepare_dir(s, options->expected, e);
+    if (status == STATUS_OK)
         status = open_current(s, e);
+    if (status == STATUS_OK && options->expected == STATE_EMPTY)
+        status = check_empty(s, e);
     if (status != STATUS_OK) {
         state_store_close(s);
         return status;
@@ -212,7 +268,7 @@ static enum status checkpoint_path(const struct state_store *s, uint64_t id,
                                    char path[static DISK_PATH_MAX], struct error *e)
 {
     char name[40];
-    snprintf(name, sizeof(name), "checkpoint-%" PRIu64, id);
+    snprintf(name, sizeof(name), CHECKPOINT_PREFIX "%" PRIu64, id);
     return disk_join(path, s->dir, name, e);
 }
 
@@ -246,14 +302,43 @@ enum status state_store_set_damaged(struct state_store *store, const char *why, 
     return status;
 }
 
+enum status state_hash_key_read(struct disk *disk, const char *dir, uint8_t key[SIPHASH_KEY_SIZE],
+                                struct error *e)
+{
+    char path[DISK_PATH_MAX];
+    struct buf bytes = {0};
+    enum status status = disk_join(path, dir, HASH_KEY_PATH, e);
+    if (status == STATUS_OK)
+        status = disk_read(disk, path, (struct disk_span){0, SIPHASH_KEY_SIZE + 1}, &bytes, e);
+    if (status == STATUS_OK && bytes.size == SIPHASH_KEY_SIZE)
+        memcpy(key, buf_data(&bytes), SIPHASH_KEY_SIZE);
+    else if (status == STATUS_OK)
+        status = fail(e, STATUS_CORRUPT, "%.200s is damaged", path);
+    buf_clear(&bytes);
+    return status;
+}
+
+enum status state_hash_key_write(struct disk *disk, const char *dir,
+                                 const uint8_t key[SIPHASH_KEY_SIZE], struct error *e)
+{
+    char path[DISK_PATH_MAX];
+    const enum status status = disk_join(path, dir, HASH_KEY_PATH, e);
+    return status == STATUS_OK ? disk_replace(disk, path, bytes_of(key, SIPHASH_KEY_SIZE), e)
+                               : status;
+}
+
 /* CURRENT goes first: what it does not name is not there. */
 enum status state_store_discard(const struct state_store_options *options, struct error *e)
 {
     struct state_store s = {.disk = options->disk};
+    struct buf names = {0};
     enum status status = set_paths(&s, options, e);
     if (status == STATUS_OK)
         status = disk_remove(s.disk, s.current, e);
     if (status == STATUS_OK)
-        status = disk_remove(s.disk, s.dir, e);
-    return status;
+        status = disk_list(s.disk, s.dir, &names, e);
+    if (status == STATUS_OK)
+        status = sweep(&s, &names, e);
+    buf_clear(&names);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }

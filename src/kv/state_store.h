@@ -2,23 +2,36 @@
  * own; the file CURRENT names the one that counts.
  *
  *   dir/state/CURRENT        "3\n"
+ *   dir/state/HASH-KEY       16 bytes: a copy of the log's, without which no row can be found
  *   dir/state/3/             the generation in use
  *   dir/state/incoming/      a snapshot on its way in, not yet believed
  *   dir/state/checkpoint-7/  hard links, while a snapshot is sent
  *
- * CURRENT always points at a whole generation, or there is none and the state is empty. All else
- * is swept away by state_store_open(). One thread at a time; the struct kv may be read beside it,
- * but not across install and close. */
+ * CURRENT always points at a whole generation, or there is none and the state is empty. Other
+ * generations, incoming and checkpoints are swept away by state_store_open(). Files of other names
+ * are left alone, and so is dir/state itself: it may be a mount point or a symbolic link.
+ *
+ * One thread at a time; the struct kv may be read beside it, but not across install and close. */
 
 #ifndef KV_STATE_STORE_H
 #define KV_STATE_STORE_H
 
 #include "base/bytes.h"
+#include "base/siphash.h"
 #include "base/status.h"
 
 struct disk;
 struct kv;
 struct state_store;
+
+#define STATE_DIR "state"
+
+/* What the node's log says of its state. */
+enum state_expected {
+    STATE_ANY,       /* log or peers can rebuild it */
+    STATE_ONLY_COPY, /* without CURRENT it is STATUS_CORRUPT, and nothing is swept */
+    STATE_EMPTY,     /* the log has no identity: data is STATUS_INVALID, and nothing is swept */
+};
 
 struct state_store_options {
     struct disk *disk;
@@ -26,6 +39,7 @@ struct state_store_options {
     size_t block_cache_bytes; /* 0 = 8 MiB */
     uint32_t open_files;      /* as in kv_options */
     uint64_t hold_below_bytes; /* the same */
+    enum state_expected expected;
 };
 
 /* Opens the current generation, or makes the first, empty one. STATUS_CORRUPT: the generation is
@@ -61,6 +75,12 @@ enum status state_store_drop_checkpoint(struct state_store *store, uint64_t id,
 /* The present generation was found damaged: the next state_store_open() says so. */
 enum status state_store_set_damaged(struct state_store *store, const char *why,
                                     struct error *e) MUST_CHECK;
+
+/* dir: of the node. Reading: STATUS_NOT_FOUND, or STATUS_CORRUPT for another size. */
+enum status state_hash_key_read(struct disk *disk, const char *dir, uint8_t key[SIPHASH_KEY_SIZE],
+                                struct error *e) MUST_CHECK;
+enum status state_hash_key_write(struct disk *disk, const char *dir,
+                                 const uint8_t key[SIPHASH_KEY_SIZE], struct error *e) MUST_CHECK;
 
 /* Removes every generation and CURRENT of a store that is not open; incoming too. */
 enum status state_store_discard(const struct state_store_options *options,

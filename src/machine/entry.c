@@ -384,6 +384,14 @@ void entry_end_following(uint64_t index, uint64_t clock_ms, struct buf *to)
     buf_clear(&requests);
 }
 
+uint64_t entry_clock_after(struct bytes entry, uint64_t before_ms)
+{
+    struct entry_head head;
+    if (!entry_peek(entry, &head))
+        return before_ms;
+    return head.flags & ENTRY_SETS_CLOCK ? head.clock_ms : MAX(before_ms, head.clock_ms);
+}
+
 uint64_t entry_boot_of(uint64_t node, struct bytes payload)
 {
     struct entry_head head;

@@ -194,6 +194,8 @@ void entry_end_following(uint64_t index, uint64_t clock_ms, struct buf *to);
 
 /* The header alone, nothing checked but its size; false: too short. */
 bool entry_peek(struct bytes payload, struct entry_head *head);
+/* The log's clock behind the entry. */
+uint64_t entry_clock_after(struct bytes entry, uint64_t before_ms);
 
 /* One line per request for people (RAFT LOG, avow-check): "SET k v", long arguments shortened. */
 void entry_describe(struct bytes payload, struct buf *to);

@@ -28,10 +28,8 @@ enum status segment_task_run(struct segment_task *t, struct error *e)
     segment_begin(&t->writer, t->cluster, t->next);
     for (size_t i = 0; i < t->block.count; i++) {
         const struct log_entry *entry = &t->block.entries[i];
-        struct entry_head head;
-        if (entry->kind == RAFT_DATA && entry_peek(entry->payload, &head))
-            t->clock_ms = head.flags & ENTRY_SETS_CLOCK ? head.clock_ms
-                                                        : MAX(t->clock_ms, head.clock_ms);
+        if (entry->kind == RAFT_DATA)
+            t->clock_ms = entry_clock_after(entry->payload, t->clock_ms);
         t->term = entry->term;
         segment_add(&t->writer, entry, t->clock_ms);
     }

@@ -237,7 +237,7 @@ static void reclaim_work(struct job *job)
 {
     struct compaction *k = container_of(job, struct compaction, reclaim);
     const struct consensus *c = container_of(k, struct consensus, compaction);
-    const uint64_t room = space_to_claim(c->o.disk, c->o.dir, c->o.disk_reserve);
+    const uint64_t room = space_to_claim(c->o.disk, c->o.dir, LOG_DIR, c->o.disk_reserve);
     k->status = log_store_reclaim(k->log, room, k->thoroughly, &k->error);
 }
 

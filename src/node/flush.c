@@ -116,7 +116,7 @@ static uint64_t room_beside_compactions(const struct flush *f)
 {
     const struct shard_options *o = &f->shard->o;
     const struct kv_stats stats = stats_of(f->kv);
-    const uint64_t room = space_to_claim(o->disk, o->dir, o->disk_reserve);
+    const uint64_t room = space_to_claim(o->disk, o->dir, STATE_DIR, o->disk_reserve);
     const uint64_t output = MIN(MIN(f->live_bytes, stats.disk_bytes), KV_TIGHT_COMPACTION_BYTES);
     return stats.compactions_running == 0 ? room : room - MIN(room, output);
 }

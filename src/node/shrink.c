@@ -37,7 +37,8 @@ uint64_t shrink_free_space(const struct shard_options *o, uint64_t unknown)
     struct error e;
     if (o->disk_reserve == 0)
         return UINT64_MAX;
-    return disk_space(o->disk, o->dir, &free_bytes, &e) == STATUS_OK ? free_bytes : unknown;
+    const enum status status = disk_space_in(o->disk, o->dir, STATE_DIR, &free_bytes, &e);
+    return status == STATUS_OK ? free_bytes : unknown;
 }
 
 /* With a margin for what flushes and the log write meanwhile. */

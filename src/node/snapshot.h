@@ -48,6 +48,7 @@ const struct snapshot_file *snapshot_file_at(const struct snapshot_files *files,
 /* Where the copies of the state lie. For the worker. */
 struct snapshot_place {
     struct disk *disk;
+    const char *dir; /* of the node */
     struct state_store *store;
     uint8_t hash_key[16];
 };

@@ -27,6 +27,7 @@
 void snapshot_place(const struct consensus *c, struct snapshot_place *place)
 {
     place->disk = c->o.disk;
+    place->dir = c->o.dir;
     place->store = c->o.state;
     memcpy(place->hash_key, c->identity.hash_key, sizeof(place->hash_key));
 }
@@ -89,7 +90,7 @@ static enum status sync_file(struct snapshot_receive *r, const struct snapshot_f
 static enum status write_chunks(struct snapshot_receive *r)
 {
     struct disk *disk = r->place.disk;
-    const uint64_t room = space_to_claim(disk, state_store_incoming(r->place.store), r->reserve);
+    const uint64_t room = space_to_claim(disk, r->place.dir, STATE_DIR, r->reserve);
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < r->writing; i++)
         bytes += r->queue[i].data->size;

@@ -27,6 +27,7 @@
 #include "base/log.h"
 #include "kv/disk.h"
 #include "kv/kv.h"
+#include "kv/state_store.h"
 
 #define LOOK_US UINT64_C(100000)
 #define HAND_OVER_US UINT64_C(10000000) /* from one to the next */
@@ -130,19 +131,25 @@ bool space_refuses(const struct consensus *c, const struct raft_message *m)
 
 /* --- looking ---------------------------------------------------------------------------------- */
 
-uint64_t space_to_claim(struct disk *d, const char *dir, uint64_t disk_reserve)
+uint64_t space_to_claim(struct disk *d, const char *dir, const char *store, uint64_t disk_reserve)
 {
     uint64_t free_bytes;
     struct error e;
-    if (disk_reserve == 0 || disk_space(d, dir, &free_bytes, &e) != STATUS_OK)
+    if (disk_reserve == 0 || disk_space_in(d, dir, store, &free_bytes, &e) != STATUS_OK)
         return UINT64_MAX;
     return free_bytes - MIN(free_bytes, disk_reserve / RESERVE_KEPT_SHARE);
 }
 
+/* Log and state may have a disk each: the fuller one decides. */
 static void work(struct job *job)
 {
     struct space *space = container_of(job, struct space, job);
-    space->status = disk_space(space->disk, space->dir, &space->found_bytes, &space->error);
+    struct error *e = &space->error;
+    uint64_t for_log = 0, for_state = 0;
+    space->status = disk_space_in(space->disk, space->dir, LOG_DIR, &for_log, e);
+    if (space->status == STATUS_OK)
+        space->status = disk_space_in(space->disk, space->dir, STATE_DIR, &for_state, e);
+    space->found_bytes = MIN(for_log, for_state);
 }
 
 static void note(struct consensus *c)

@@ -13,8 +13,8 @@ struct disk;
 struct wire_raft;
 
 /* Bytes that these may claim (disk.h). Unlimited without a reserve, and where free space cannot be
- * told: the write will tell. From any thread. */
-uint64_t space_to_claim(struct disk *d, const char *dir, uint64_t disk_reserve);
+ * told: the write will tell. store: LOG_DIR or STATE_DIR. From any thread. */
+uint64_t space_to_claim(struct disk *d, const char *dir, const char *store, uint64_t disk_reserve);
 
 void space_open(struct consensus *c);
 void space_tick(struct consensus *c);

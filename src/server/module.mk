@@ -12,7 +12,8 @@ libserver_a_SOURCES = \
 	%D%/pubsub.h %D%/pubsub.c %D%/pubsub_audience.c %D%/pubsub_relay.c %D%/rdb_transfer.h %D%/rdb_transfer.c %D%/feed.h %D%/feed.c %D%/child.h %D%/child.c %D%/migrate.h %D%/migrate.c %D%/follow.h %D%/follow.c %D%/events.h %D%/events.c \
 	%D%/tracking.h %D%/tracking.c %D%/local_tracking.c \
 	%D%/local_script.c %D%/descriptors.h %D%/descriptors.c \
-	%D%/cluster_secret.h %D%/cluster_secret.c %D%/node.h %D%/node.c %D%/memory.c %D%/server.h %D%/server.c \
+	%D%/cluster_secret.h %D%/cluster_secret.c %D%/directory.h %D%/directory.c \
+	%D%/node.h %D%/node.c %D%/memory.c %D%/server.h %D%/server.c \
 	%D%/hot_keys.h %D%/hot_keys.c %D%/local_hot_keys.c \
 	%D%/command_log.h %D%/command_log.c %D%/local_command_log.c \
 	%D%/postponed.h %D%/postponed.c %D%/state.c %D%/replicas.h %D%/replicas.c %D%/service.h %D%/service.c

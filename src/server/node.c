@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include "base/clock.h"
 #include "base/log.h"
@@ -20,7 +19,6 @@
 #include "kv/state_store.h"
 #include "node/consensus.h"
 #include "node/lease.h"
-#include "node/rdb_save.h"
 #include "runtime/chaos.h"
 #include "runtime/log_writer.h"
 #include "runtime/loop.h"
@@ -30,29 +28,20 @@
 #include "runtime/workers.h"
 #include "server/cluster_secret.h"
 #include "server/config.h"
+#include "server/directory.h"
 #include "server/raft_trace_file.h"
 #include "server/server.h"
 #include "server/token.h"
 #include "server/sights.h"
-
-/* Blocks of the state's files: filters, indexes, what walks read. What is read by key stays as
- * rows, which take less. */
-#define BLOCK_CACHE_SHARE 8 /* of cache-size, beside it */
-#define BLOCK_CACHE_MIN ((size_t)4 << 20)
 
 #define PATIENCE_US 10000 /* a heartbeat's time is five times as much, an election's 20 */
 
 struct node {
     struct node_options options;
     const struct config *config;
-    struct disk_lock *lock;
-    struct log_store *log;
-    struct state_store *state;
+    struct directory dir;
     uint64_t boot;
     bool is_new;
-    struct marks {
-        bool quarantined, heal, healed, founding;
-    } marks; /* which of these files the directory had at the start, or got during it */
     struct mailbox *to_consensus, *to_shard;
     struct lease lease;
     struct log_writer *log_writer;
@@ -106,163 +95,6 @@ static uint64_t seed(void)
     return value;
 }
 
-/* --- directory and identity ------------------------------------------------------------------- */
-
-static enum status open_directory(struct node *n, struct error *e)
-{
-    const char *dir = n->config->dir;
-    if (mkdir(dir, 0750) != 0 && errno != EEXIST)
-        return fail(e, STATUS_IO, "cannot make the directory %s: %s", dir, strerror(errno));
-    struct stat info;
-    if (stat(dir, &info) != 0 || !S_ISDIR(info.st_mode))
-        return fail(e, STATUS_IO, "%s is not a directory", dir);
-    if (access(dir, R_OK | W_OK | X_OK) != 0)
-        return fail(e, STATUS_IO, "cannot write to the directory %s: %s", dir, strerror(errno));
-    return disk_lock(dir, &n->lock, e);
-}
-
-/* Files in the directory, which outlive a start: why it is quarantined; that it is to be wiped;
- * that it has been, and must not make a new cluster in spite of cluster-init. */
-#define QUARANTINE_FILE "quarantined"
-#define HEAL_FILE "heal"
-#define HEALED_FILE "healed"
-#define FOUNDING_FILE "founding"
-
-static enum status read_marks(struct node *n, struct error *e)
-{
-    const struct {
-        const char *name;
-        bool *exists;
-    } files[] = {{QUARANTINE_FILE, &n->marks.quarantined}, {HEAL_FILE, &n->marks.heal},
-                 {HEALED_FILE, &n->marks.healed}, {FOUNDING_FILE, &n->marks.founding}};
-    enum status status = STATUS_OK;
-    for (size_t i = 0; status == STATUS_OK && i < ARRAY_COUNT(files); i++)
-        status = disk_exists(disk_real(), n->config->dir, files[i].name, files[i].exists, e);
-    return status;
-}
-
-static void write_file(const struct node *n, const char *name, const char *text)
-{
-    char path[DISK_PATH_MAX];
-    struct error e;
-    enum status status = disk_join(path, n->config->dir, name, &e);
-    if (status == STATUS_OK)
-        status = disk_replace(disk_real(), path, bytes_from_string(text), &e);
-    if (status != STATUS_OK)
-        panic("cannot write %s: %s", name, e.text);
-}
-
-static enum status remove_file(const struct node *n, const char *name, struct error *e)
-{
-    char path[DISK_PATH_MAX];
-    const enum status status = disk_join(path, n->config->dir, name, e);
-    return status == STATUS_OK ? disk_remove(disk_real(), path, e) : status;
-}
-
-/* Log and state go together (§6.4); a crash on the way: the next start goes on with it. */
-static enum status wipe_if_asked(struct node *n, struct error *e)
-{
-    static const char *const names[] = {"log", "state", "log.mark", "apply.mark", QUARANTINE_FILE,
-                                        HEAL_FILE};
-    if (!n->marks.heal)
-        return STATUS_OK;
-    log_warn("server", "wiping this node, to come back as a new one", "dir=%s", n->config->dir);
-    write_file(n, HEALED_FILE, "cluster-init has no effect here any more\n");
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        const enum status status = remove_file(n, names[i], e);
-        if (status != STATUS_OK)
-            return status;
-    }
-    return read_marks(n, e);
-}
-
-/* Who starts it where Redis ran finds no keys, and shall know why. */
-static void tell_data_of_redis(const struct node *n)
-{
-    const char *const names[] = {n->config->dbfilename, "appendonlydir", "appendonly.aof"};
-    bool exists;
-    struct error e; /* only a hint is lost */
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (disk_exists(disk_real(), n->config->dir, names[i], &exists, &e) == STATUS_OK && exists)
-            log_warn("server", "data of Redis is in the directory, and is not loaded",
-                     "file=\"%s/%s\" load=\"avow-import FILE --to redis://HOST:%u\"",
-                     n->config->dir, names[i], (unsigned)n->config->port);
-}
-
-/* --cluster-init on an empty directory: node 1 of a new cluster. */
-static enum status identify_new(struct node *n, struct error *e)
-{
-    struct log_identity identity = {.node_id = 1, .incarnation = seed() | 1};
-    prng_secret(identity.cluster_id, sizeof(identity.cluster_id));
-    memcpy(identity.hash_key, identity.cluster_id, sizeof(identity.hash_key));
-    write_file(n, FOUNDING_FILE, "the first settings and users are not in the log yet\n");
-    n->marks.founding = true;
-    const enum status status = log_store_identify(n->log, &identity, e);
-    if (status != STATUS_OK)
-        return status;
-    n->identity = identity;
-    tell_data_of_redis(n);
-    return STATUS_OK;
-}
-
-static bool makes_cluster(const struct node *n)
-{
-    return n->config->cluster_init && !n->marks.healed;
-}
-
-/* A damaged state goes, the log stays (§6.4): replayed from its beginning, or else a snapshot of
- * another member makes the state anew. Nothing is thrown away that nobody else has. */
-static enum status drop_state(struct node *n, const struct state_store_options *state,
-                              const struct log_recovered *recovered, struct error *e)
-{
-    if (recovered->base_index > 0 && !consensus_state_is_elsewhere(recovered)) {
-        const struct error cause = *e;
-        return fail(e, STATUS_CORRUPT, "%.220s. No other member has the state: look at it with"
-                    " avow-check, or restore a backup", cause.text);
-    }
-    log_error("server", "the state is damaged and dropped, log and votes are sound: it is made"
-              " anew", "error=\"%s\"", e->text);
-    const enum status status = state_store_discard(state, e);
-    return status == STATUS_OK ? state_store_open(state, &n->state, e) : status;
-}
-
-static uint64_t boot_of(uint64_t node, const struct log_entry *entry)
-{
-    return entry->kind == RAFT_DATA ? entry_boot_of(node, entry->payload) : 0;
-}
-
-static enum status open_stores(struct node *n, struct log_recovered *recovered, struct error *e)
-{
-    const struct log_store_options log = {
-        .disk = disk_real(), .dir = n->config->dir, .boot_of = boot_of,
-        .open_files = n->options.log_files};
-    const struct state_store_options state = {
-        .disk = disk_real(), .dir = n->config->dir, .open_files = n->options.state_files,
-        .hold_below_bytes = shard_compaction_room((uint64_t)n->config->disk_reserve, UINT64_MAX),
-        .block_cache_bytes = MAX((size_t)n->config->cache_size / BLOCK_CACHE_SHARE,
-                                 BLOCK_CACHE_MIN)};
-    rdb_save_sweep(disk_real(), n->config->dir, n->config->dbfilename);
-    enum status status = log_store_open(&log, &n->log, recovered, e);
-    if (status == STATUS_OK)
-        status = state_store_open(&state, &n->state, e);
-    if (status == STATUS_CORRUPT && n->log != NULL)
-        status = drop_state(n, &state, recovered, e);
-    if (status != STATUS_OK)
-        return status;
-    n->identity = recovered->identity;
-    n->boot = recovered->boot;
-    if (n->config->cluster_init && consensus_state_is_elsewhere(recovered))
-        log_warn("server", "cluster-init is still set: take it out, or this node founds a second "
-                 "cluster if it loses its directory", "dir=%s", n->config->dir);
-    if (n->identity.node_id == 0 && makes_cluster(n)) {
-        status = identify_new(n, e);
-        recovered->identity = n->identity;
-    }
-    n->is_new = n->identity.node_id == 1 && n->marks.founding;
-    atomic_store(&n->is_introduced, n->identity.node_id != 0);
-    return status;
-}
-
 /* --- shard ------------------------------------------------------------------------------------ */
 
 static enum status open_shard(struct node *n, struct error *e)
@@ -271,7 +103,7 @@ static enum status open_shard(struct node *n, struct error *e)
     struct shard_options options = {
         .self = n->identity.node_id,
         .boot = n->boot,
-        .store = n->state,
+        .store = n->dir.state,
         .cache_bytes = (size_t)config->cache_size,
         .inbox = n->to_shard,
         .outbox = n->to_consensus,
@@ -304,7 +136,7 @@ static enum status outlive_state(struct node *n, struct log_recovered *recovered
         return STATUS_OK;
     shard_close(n->shard);
     n->shard = NULL;
-    const enum status status = log_store_outlive(n->log, later, &n->boot, e);
+    const enum status status = log_store_outlive(n->dir.log, later, &n->boot, e);
     recovered->boot = n->boot;
     return status == STATUS_OK ? open_shard(n, e) : status;
 }
@@ -313,6 +145,7 @@ struct shard *node_shard(struct node *n)
 {
     if (n->shard == NULL && atomic_load(&n->is_introduced)) {
         struct error e;
+        directory_keep_hash_key(&n->dir, &n->identity);
         if (open_shard(n, &e) != STATUS_OK)
             panic("cannot open the shard: %s", e.text);
         log_info("server", "introduced to a cluster", "node=%llu",
@@ -335,14 +168,15 @@ static void introduced(void *context, const struct log_identity *identity)
 
 static void quarantined(void *context, const char *why)
 {
-    write_file(context, QUARANTINE_FILE, why);
+    const struct node *n = context;
+    directory_quarantine(&n->dir, why);
 }
 
 /* The process starts anew, and wipes the directory before it opens it. */
 static void heal(void *context)
 {
     struct node *n = context;
-    write_file(n, HEAL_FILE, "state and log are to be wiped\n");
+    directory_order_wipe(&n->dir);
     atomic_store(&n->wants_restart, true);
     loop_wake(n->options.loop);
 }
@@ -417,8 +251,8 @@ static enum status open_consensus(struct node *n, const struct log_recovered *re
         raft_trace_file_open(config->raft_trace, &n->trace, e) != STATUS_OK)
         return STATUS_IO;
     struct consensus_options options = {
-        .log = n->log,
-        .state = n->state,
+        .log = n->dir.log,
+        .state = n->dir.state,
         .log_keep_bytes = (uint64_t)config->log_keep,
         .backup_rate = (uint64_t)config->backup_rate,
         .snapshot_rate = (uint64_t)config->snapshot_rate,
@@ -445,9 +279,9 @@ static enum status open_consensus(struct node *n, const struct log_recovered *re
         .level_max = config_level_max(config),
         .self = own_address(config),
         .sight = sights_port(n->sights),
-        .cluster_init = makes_cluster(n),
+        .cluster_init = directory_makes_cluster(&n->dir),
         .auto_heal = config->auto_heal,
-        .is_quarantined = n->marks.quarantined,
+        .is_quarantined = n->dir.marks.quarantined,
         .introduced = introduced,
         .quarantined = quarantined,
         .heal = heal,
@@ -488,19 +322,17 @@ static enum status open_loop(struct node *n, struct error *e)
 
 static enum status open_all(struct node *n, struct log_recovered *recovered, struct error *e)
 {
-    enum status status = open_directory(n, e);
-    if (status == STATUS_OK)
-        status = read_marks(n, e);
-    if (status == STATUS_OK)
-        status = wipe_if_asked(n, e);
-    if (status == STATUS_OK)
-        status = open_stores(n, recovered, e);
+    enum status status = directory_open(&n->dir, &n->options, recovered, e);
     if (status != STATUS_OK)
         return status;
+    n->identity = recovered->identity;
+    n->boot = recovered->boot;
+    n->is_new = n->identity.node_id == 1 && n->dir.marks.founding;
+    atomic_store(&n->is_introduced, n->identity.node_id != 0);
     n->workers = workers_start(server_memory_after);
     n->data_work = workers_client_new(n->workers);
     n->consensus_work = workers_client_new(n->workers);
-    n->log_writer = log_writer_start(n->log, n->to_consensus);
+    n->log_writer = log_writer_start(n->dir.log, n->to_consensus);
     log_writer_obey(n->log_writer, &n->chaos);
     loop_watch(n->options.loop, mailbox_fd(n->to_shard));
     loop_watch(n->options.loop, workers_client_fd(n->data_work));
@@ -675,12 +507,9 @@ void node_close(struct node *n)
     loop_free(n->loop);
     if (n->bell > 0)
         close(n->bell);
-    state_store_close(n->state);
-    log_store_close(n->log);
+    directory_close(&n->dir);
     mailbox_free(n->to_consensus);
     mailbox_free(n->to_shard);
-    if (n->lock != NULL)
-        disk_unlock(n->lock);
     sights_free(n->sights);
     free(n);
 }
@@ -730,9 +559,8 @@ bool node_is_new(const struct node *n)
 
 void node_founded(struct node *n)
 {
-    struct error e;
-    if (n->is_new && remove_file(n, FOUNDING_FILE, &e) != STATUS_OK)
-        panic("cannot remove %s: %s", FOUNDING_FILE, e.text);
+    if (n->is_new)
+        directory_founded(&n->dir);
     n->is_new = false;
 }
 
@@ -743,7 +571,7 @@ uint16_t node_peer_port(const struct node *n)
 
 struct log_store *node_log(struct node *n)
 {
-    return n->log;
+    return n->dir.log;
 }
 
 struct workers_port node_workers(struct node *n)
@@ -779,6 +607,6 @@ uint64_t node_consensus_turned_us(struct node *n)
 
 void node_store_stats(struct node *n, struct node_store_stats *stats)
 {
-    log_store_kv_stats(n->log, &stats->log);
-    kv_stats(state_store_kv(n->state), &stats->state, NULL);
+    log_store_kv_stats(n->dir.log, &stats->log);
+    kv_stats(state_store_kv(n->dir.state), &stats->state, NULL);
 }

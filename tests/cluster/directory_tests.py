@@ -1,0 +1,202 @@
+"""directory_tests.py -- a node's directory as people treat it: others' files in it, parts that are lost or mixed up, log and
+state on disks of their own; and avow-check salvage."""
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import disk_tests
+from avow import Cluster, Node
+from damage_tests import OPTIONS, fill, read_all
+from digest_tests import wait_for
+from recover_tests import check
+from shim import flip
+
+
+def refusal(node: Node) -> str:
+    done = subprocess.run(node.command(), capture_output=True, text=True, timeout=60)
+    assert done.returncode == 1, done
+    return done.stderr
+
+
+def restart(node: Node) -> None:
+    node.kill()
+    node.start()
+    node.cluster.wait_ready(node)
+
+
+def filled(cluster: Cluster) -> tuple[Node, Path, dict[bytes, bytes]]:
+    """The only node, killed with a log that was cut; its directory; its data."""
+    node = cluster.nodes[0]
+    cluster.form()
+    fill(node)
+    data = read_all(node)
+    node.kill()
+    return node, Path(node.home), data
+
+
+def salvage(node: Node) -> str:
+    """The node runs in the new directory afterwards."""
+    assert "avow-check salvage" in refusal(node)
+    said = check(node, "salvage", node.home + "-new/")
+    node.home += "-new"
+    assert "sound" in check(node, "verify")
+    restart(node)
+    return said
+
+
+def others_files_in_the_directory_stay() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        paths = [Path(node.home, name) for name in ("log/server.log", "state/2026/notes", "state/notes", "log/notes")]
+        for path in paths:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text("mine")
+        for in_the_way in ("log/server.log", "state/2026"):
+            assert "a directory of its own" in refusal(node)
+            assert paths.pop(0).read_text() == "mine"
+            shutil.move(Path(node.home, in_the_way), cluster.directory)
+        cluster.form()
+        node.kill()
+        Path(node.home, "heal").touch()
+        node.start()
+        assert node.info("raft")["raft_role"] == "waiting"
+        assert [path.read_text() for path in paths] == ["mine", "mine"]
+
+
+def a_lost_or_wrong_current_does_not_cost_the_only_state() -> None:
+    with Cluster(1, namespaces=False, options=OPTIONS) as cluster:
+        node, home, data = filled(cluster)
+        current = home / "state/CURRENT"
+        for harm in (current.unlink, lambda: current.write_text("3\n")):
+            harm()
+            assert re.search("CURRENT.*No other member has the state", refusal(node))
+        current.write_text("1\n")
+        (home / "state/HASH-KEY").write_bytes(bytes(16))
+        restart(node)
+        assert read_all(node) == data
+        assert (home / "state/HASH-KEY").read_bytes() != bytes(16)
+
+
+def the_state_of_another_cluster_is_refused() -> None:
+    with Cluster(1, namespaces=False) as one, Cluster(1, namespaces=False) as other:
+        for cluster in (one, other):
+            cluster.form()
+            assert cluster.nodes[0].terminate() == 0
+        node = one.nodes[0]
+        shutil.rmtree(node.home + "/state")
+        shutil.move(other.nodes[0].home + "/state", node.home)
+        assert "of different clusters" in refusal(node)
+
+
+def a_state_without_its_log_is_refused_and_salvaged() -> None:
+    with Cluster(2, namespaces=False) as cluster:
+        cluster.form()
+        other, node = cluster.nodes
+        fill(node)
+        data = read_all(node)
+        node.call("SAVE")
+        other.kill()
+        node.kill()
+        shutil.rmtree(node.home + "/log")
+        Path(node.home, "log.mark").unlink()
+        assert "log is empty" in refusal(node)
+        node.founder = True
+        assert "%d keys, and 0 entries" % len(data) in salvage(node)
+        assert read_all(node) == data
+        other.wipe()
+        other.start()
+        cluster.add(other, through=node)
+        cluster.wait_writable()
+        cluster.check_equal()
+
+
+def salvage_passes_over_damage_in_applied_entries() -> None:
+    with Cluster(1, namespaces=False, options=OPTIONS) as cluster:
+        node, home, data = filled(cluster)
+        node.start("--flush-interval", "3600")  # the WAL becomes a table
+        cluster.wait_ready(node)
+        node.kill()
+        table = max(home.glob("log/*.sst"), key=lambda path: path.stat().st_size)
+        flip(str(table), table.stat().st_size * 3 // 4)
+        salvage(node)
+        assert read_all(node) == data
+
+
+def salvage_keeps_the_writes_before_the_damage() -> None:
+    for is_flushed in (False, True):
+        with Cluster(1, namespaces=False) as cluster:
+            cluster.form()
+            node = cluster.nodes[0]
+            values = [b"value %03d" % i for i in range(40)]
+            for value in values:
+                node.call("RPUSH", "list", value)
+                if is_flushed and value == values[10]:
+                    node.call("SAVE")
+            node.kill()
+            wal = max(Path(node.home).glob("log/*.log"))
+            flip(str(wal), wal.read_bytes().index(values[30]))
+            salvage(node)
+            assert node.call("LRANGE", "list", 0, -1) == values[:30]
+            assert node.call("RPUSH", "list", "more") == 31
+
+
+def recover_takes_a_state_that_is_ahead_of_its_log() -> None:
+    """A slow log disk or a kill within a snapshot's installation leaves such a directory."""
+    with Cluster(2, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[1]
+        node.kill()
+        older = shutil.copytree(node.home, node.home + "-older", ignore=shutil.ignore_patterns("state"))
+        restart(node)
+        for _ in range(10):
+            node.call("INCR", "counter")
+        node.call("SAVE")
+        for member in cluster.nodes:
+            member.kill()
+        shutil.move(node.home + "/state", older)
+        node.home = older
+        check(node, "recover", "--new-cluster", "--yes")
+        restart(node)
+        assert node.call("INCR", "counter") == 11
+
+
+@disk_tests.needs_mounts
+def log_and_state_may_have_disks_of_their_own() -> None:
+    for mounted, linked in (("log", "state"), ("state", "log")):
+        cluster = Cluster(1, namespaces=False, options=("--disk-reserve", "32mb"))
+        node = cluster.nodes[0]
+        home, elsewhere = Path(node.home), Path(cluster.directory, "elsewhere")
+        elsewhere.mkdir()
+        (home / linked).symlink_to(elsewhere)
+        (home / mounted).mkdir()
+        with cluster, disk_tests.SmallDisk(str(home / mounted), 200) as disk:
+            try:
+                cluster.form()
+                disk.resize(30)
+                wait_for("a refusal", lambda: disk_tests.error_of(node, "SET", "k", "v").startswith("MISCONF"))
+                disk.resize(200)
+                disk_tests.wait_written(node, 30)
+                assert node.terminate() == 0
+                (home / "state/1/DAMAGED").touch()
+                restart(node)
+                assert node.call("GET", "again") == b"1"
+                node.kill()
+                (home / "heal").touch()
+                node.start()
+                assert node.info("raft")["raft_role"] == "waiting"
+                assert (home / linked).is_symlink()
+            finally:
+                node.kill()
+
+
+TESTS = [
+    others_files_in_the_directory_stay,
+    a_lost_or_wrong_current_does_not_cost_the_only_state,
+    the_state_of_another_cluster_is_refused,
+    a_state_without_its_log_is_refused_and_salvaged,
+    salvage_passes_over_damage_in_applied_entries,
+    salvage_keeps_the_writes_before_the_damage,
+    recover_takes_a_state_that_is_ahead_of_its_log,
+    log_and_state_may_have_disks_of_their_own,
+]
