@@ -194,7 +194,10 @@ static void check_disk(struct doctor *d)
     const struct consensus_status *status = d->status;
     const char *const make_room = "make room: delete what is not needed, enlarge the disk; service "
                                   "comes back by itself";
-    if (status->space != SPACE_PLENTY)
+    if (status->files_are_gone)
+        say(d, "put them back; else stop the node, and replace it or use avow-check salvage",
+            "Files of this node's log or state were deleted or moved. All writes are refused.");
+    else if (status->space != SPACE_PLENTY)
         say(d, make_room, "The disk of this node is nearly full: %llu bytes are free, disk-reserve "
             "is %llu. %s.", U(status->disk_free), U(d->s->config.disk_reserve),
             status->space == SPACE_NONE ? "All writes are refused"

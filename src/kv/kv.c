@@ -88,6 +88,11 @@ uint64_t kv_compaction_bytes(struct kv *kv)
     return kv->ops->compaction_bytes == NULL ? 0 : kv->ops->compaction_bytes(kv);
 }
 
+enum status kv_check_files(struct kv *kv, struct error *e)
+{
+    return kv->ops->check_files == NULL ? STATUS_OK : kv->ops->check_files(kv, e);
+}
+
 enum status kv_remove_dead_files(struct kv *kv, struct error *e)
 {
     return kv->ops->remove_dead_files == NULL ? STATUS_OK : kv->ops->remove_dead_files(kv, e);

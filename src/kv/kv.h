@@ -156,6 +156,10 @@ bool kv_compact_step(struct kv *kv);
 /* What the largest of them would read. 0: all files are at the last level. */
 uint64_t kv_compaction_bytes(struct kv *kv);
 
+/* Writes to a deleted file succeed, so somebody has to look. If only the WAL is gone, its rows are
+ * saved from memory. STATUS_NOT_FOUND: the database is gone. Log DB only; from any one thread. */
+enum status kv_check_files(struct kv *kv, struct error *e) MUST_CHECK;
+
 /* Frees files that a read still held when their compaction ended; so does each kv_ingest(). */
 enum status kv_remove_dead_files(struct kv *kv, struct error *e) MUST_CHECK;
 

@@ -20,6 +20,7 @@ struct kv_ops {
     enum status (*drop_range)(struct kv *kv, struct kv_range range, uint64_t room,
                               bool thoroughly, struct error *e);
     enum status (*ingest)(struct kv *kv, const struct kv_ingest *ingest, struct error *e);
+    enum status (*check_files)(struct kv *kv, struct error *e); /* NULL: it has none */
     bool (*compact_step)(struct kv *kv); /* NULL: deleted rows take no space */
     uint64_t (*compaction_bytes)(struct kv *kv);                                 /* the same */
     enum status (*remove_dead_files)(struct kv *kv, struct error *e);            /* the same */

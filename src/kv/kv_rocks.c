@@ -105,6 +105,11 @@ static void rocks_free(struct kv_rocks *k)
     free(k);
 }
 
+static bool is_numbered(const char *name, const char *suffix)
+{
+    return strcmp(name + strspn(name, "0123456789"), suffix) == 0;
+}
+
 /* RocksDB makes a new, empty database where the file CURRENT is not, even over the files of an old
  * one. Here that is damage. */
 static enum status look_for_database(struct disk *d, const struct kv_options *options,
@@ -122,8 +127,7 @@ static enum status look_for_database(struct disk *d, const struct kv_options *op
     struct buf names = {0};
     status = disk_list(d, options->path, &names, e);
     for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
-        const char *const suffix = name + strspn(name, "0123456789");
-        if (strcmp(suffix, ".sst") == 0 || strcmp(suffix, ".log") == 0)
+        if (is_numbered(name, ".sst") || is_numbered(name, ".log"))
             status = fail(e, STATUS_CORRUPT, "%.200s: has %.40s but no file CURRENT",
                           options->path, name);
         else if (string_has_suffix(name, ".log")) /* who rotates it would cut the WAL too */
@@ -407,6 +411,54 @@ static enum status rocks_write(struct kv *kv, const struct kv_change *changes, s
     return rocks_failed(k->path, text, e);
 }
 
+static enum status find_wal(struct kv_rocks *k, bool *is_there, struct error *e)
+{
+    enum status status = STATUS_OK;
+    *is_there = false;
+    if (k->seen_wal[0] != '\0')
+        status = disk_exists(k->disk, k->path, k->seen_wal, is_there, e);
+    if (status != STATUS_OK || *is_there)
+        return status;
+    struct buf names = {0};
+    status = disk_list(k->disk, k->path, &names, e);
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
+        if (!is_numbered(name, ".log"))
+            continue;
+        snprintf(k->seen_wal, sizeof(k->seen_wal), "%s", name);
+        *is_there = true;
+    }
+    buf_clear(&names);
+    return status;
+}
+
+/* A flush begins a new WAL, but only if there are rows in memory. */
+static enum status replace_wal(struct kv_rocks *k, struct error *e)
+{
+    char *text = NULL;
+    if (rocks_property(k, "rocksdb.num-entries-active-mem-table") == 0)
+        return STATUS_OK;
+    log_error("disk", "a file of the log was deleted, and is saved from memory: *.log is data here",
+              "path=\"%s\"", k->path);
+    rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
+    rocksdb_flushoptions_set_wait(options, 0);
+    rocksdb_flush(k->db, options, &text);
+    rocksdb_flushoptions_destroy(options);
+    return rocks_failed(k->path, text, e);
+}
+
+static enum status rocks_check_files(struct kv *kv, struct error *e)
+{
+    struct kv_rocks *k = rocks_of(kv);
+    bool has_current, has_wal;
+    CHECK(k->wal);
+    enum status status = disk_exists(k->disk, k->path, "CURRENT", &has_current, e);
+    if (status == STATUS_OK && !has_current)
+        return fail(e, STATUS_NOT_FOUND, "%.200s/CURRENT is gone", k->path);
+    if (status == STATUS_OK)
+        status = find_wal(k, &has_wal, e);
+    return status == STATUS_OK && !has_wal ? replace_wal(k, e) : status;
+}
+
 /* Bytes in files of the rows behind the range: a compaction writes them anew. */
 static enum status bytes_behind(struct kv_rocks *k, struct kv_range range, uint64_t *bytes,
                                 struct error *e)
@@ -560,6 +612,7 @@ static const struct kv_ops rocks_ops = {
     .get_many = rocks_get_many,
     .write = rocks_write,
     .drop_range = rocks_drop_range,
+    .check_files = rocks_check_files,
     .ingest = rocks_ingest,
     .ingest_delay_us = rocks_ingest_delay_us,
     .compact_step = rocks_compact_step,

@@ -32,6 +32,7 @@ struct kv_rocks {
     rocksdb_writeoptions_t *write_options;
     rocksdb_writebatch_t *batch;
     struct wal_fill fill; /* with WAL only */
+    char seen_wal[32]; /* its name at the last kv_check_files() */
     struct trash *trash;  /* of a state that can be written */
     struct rocks_starts starts;
     pthread_rwlock_t brief_snapshots; /* each holds it for reading */

@@ -407,6 +407,12 @@ enum status log_store_reclaim(struct log_store *store, uint64_t room, bool thoro
                          room, thoroughly, e);
 }
 
+enum status log_store_space(struct log_store *store, uint64_t *free_bytes, struct error *e)
+{
+    const enum status status = kv_check_files(store->kv, e);
+    return status == STATUS_OK ? disk_space(store->disk, store->path, free_bytes, e) : status;
+}
+
 void log_store_stats(struct log_store *store, struct log_store_stats *stats)
 {
     struct kv_stats kv;
@@ -453,6 +459,7 @@ enum status log_store_open(const struct log_store_options *options, struct log_s
 {
     CHECK(options->read_only || !options->unchecked);
     struct log_store *s = xcalloc(1, sizeof(*s));
+    s->disk = options->disk;
     s->unchecked = options->unchecked;
     s->boot_of = options->boot_of;
     arena_init(&s->arena);

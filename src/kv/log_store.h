@@ -177,6 +177,11 @@ enum status log_store_compact(struct log_store *store, uint64_t index, uint64_t 
 enum status log_store_reclaim(struct log_store *store, uint64_t room, bool thoroughly,
                               struct error *e) MUST_CHECK;
 
+/* Bytes that its disk still takes. STATUS_NOT_FOUND: the log was deleted or moved while it is open
+ * (kv_check_files()). From any one thread, beside the writer. */
+enum status log_store_space(struct log_store *store, uint64_t *free_bytes,
+                            struct error *e) MUST_CHECK;
+
 /* The log starts anew behind a snapshot: a write with reset_index, config and hard state alone. */
 struct log_reset {
     uint64_t index, term;

@@ -12,6 +12,7 @@
 #include "kv/log_format.h"
 
 struct log_store {
+    struct disk *disk;
     struct kv *kv;
     struct disk_mark *mark;
     char path[DISK_PATH_MAX]; /* of the database */

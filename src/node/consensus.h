@@ -147,6 +147,7 @@ struct consensus_status {
     uint64_t batches_taken, batches_refused, frames_bad;
     uint64_t paced_ms; /* in which our batches were limited for a late majority */
     uint64_t disk_free;
+    bool files_are_gone;
     uint8_t space; /* enum space_level */
     uint64_t snapshots_sent, snapshots_installed, compactions;
     char snapshot_refused[ERROR_TEXT_MAX]; /* why the last one could not be taken; "" = none */

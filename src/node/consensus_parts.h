@@ -109,10 +109,12 @@ struct space {
     struct job job;
     struct disk *disk;
     const char *dir;
+    struct log_store *log;
     enum status status; /* of the last look */
     struct error error;
     uint64_t found_bytes;
     bool is_looking, is_blind;
+    bool is_gone; /* log or state: no room is left for them */
     uint64_t free_bytes, looked_us, hand_over_us, flush_us, warn_us;
     uint64_t hand_over_term; /* in which it tried last */
     uint64_t unflushed_bytes; /* of the state: a flush will take them from those that are free */

@@ -96,6 +96,7 @@ void consensus_fill_status(struct consensus *c, struct consensus_status *status)
         .frames_bad = c->frames_bad,
         .paced_ms = c->pace.ticks * c->o.tick_ms,
         .disk_free = c->space.free_bytes,
+        .files_are_gone = c->space.is_gone,
         .space = (uint8_t)c->space.own,
         .snapshots_sent = c->send.count,
         .snapshots_installed = c->receive.count,

@@ -146,7 +146,7 @@ static void work(struct job *job)
     struct space *space = container_of(job, struct space, job);
     struct error *e = &space->error;
     uint64_t for_log = 0, for_state = 0;
-    space->status = disk_space_in(space->disk, space->dir, LOG_DIR, &for_log, e);
+    space->status = log_store_space(space->log, &for_log, e);
     if (space->status == STATUS_OK)
         space->status = disk_space_in(space->disk, space->dir, STATE_DIR, &for_state, e);
     space->found_bytes = MIN(for_log, for_state);
@@ -156,7 +156,11 @@ static void note(struct consensus *c)
 {
     struct space *space = &c->space;
     const bool was_blind = space->is_blind;
-    space->is_blind = space->status != STATUS_OK;
+    if (space->status == STATUS_NOT_FOUND && !space->is_gone)
+        log_error("disk", "this node's files were deleted or moved: it takes no writes",
+                  "error=\"%s\"", space->error.text);
+    space->is_gone = space->status == STATUS_NOT_FOUND;
+    space->is_blind = space->status != STATUS_OK && !space->is_gone;
     if (space->is_blind) { /* the level stays what it was */
         if (!was_blind)
             log_warn("disk", "cannot tell how much room there is", "error=\"%s\"",
@@ -189,6 +193,7 @@ void space_open(struct consensus *c)
     space->job = (struct job){work, done};
     space->disk = c->o.disk;
     space->dir = c->o.dir;
+    space->log = c->o.log;
     if (c->o.disk_reserve == 0)
         return;
     work(&space->job);

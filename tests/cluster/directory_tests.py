@@ -141,6 +141,35 @@ def salvage_keeps_the_writes_before_the_damage() -> None:
             assert node.call("RPUSH", "list", "more") == 31
 
 
+def a_wal_that_is_deleted_in_use_costs_no_write() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        log = Path(node.home, "log")
+        for count in (1, 2):
+            in_tables = node.info("raft")["raft_log_disk_bytes"]
+            max(log.glob("*.log")).unlink()
+            assert node.call("INCR", "counter") == count
+            wait_for("a new table", lambda: node.info("raft")["raft_log_disk_bytes"] != in_tables)
+            node.call("SET", "in the new one", count)
+        restart(node)
+        assert node.call("MGET", "counter", "in the new one") == [b"2", b"2"]
+
+
+def a_log_that_is_deleted_in_use_stops_writes_and_is_salvaged_whole() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("INCR", "counter")
+        shutil.rmtree(node.home + "/log")
+        wait_for("a refusal", lambda: disk_tests.error_of(node, "INCR", "counter").startswith("MISCONF"))
+        assert b"deleted or moved" in node.call("RAFT", "DOCTOR")
+        acknowledged = node.call("GET", "counter")
+        assert node.terminate() == 0
+        salvage(node)
+        assert node.call("GET", "counter") == acknowledged
+
+
 def recover_takes_a_state_that_is_ahead_of_its_log() -> None:
     """A slow log disk or a kill within a snapshot's installation leaves such a directory."""
     with Cluster(2, namespaces=False) as cluster:
@@ -197,6 +226,8 @@ TESTS = [
     a_state_without_its_log_is_refused_and_salvaged,
     salvage_passes_over_damage_in_applied_entries,
     salvage_keeps_the_writes_before_the_damage,
+    a_wal_that_is_deleted_in_use_costs_no_write,
+    a_log_that_is_deleted_in_use_stops_writes_and_is_salvaged_whole,
     recover_takes_a_state_that_is_ahead_of_its_log,
     log_and_state_may_have_disks_of_their_own,
 ]
