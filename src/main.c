@@ -117,9 +117,8 @@ static int run(struct server *s)
     int result = 0, ready = -1;
     if (s->config.daemonize && (ready = detach(&result)) < 0)
         return result;
-    static const enum log_level levels[] = {LOG_DEBUG, LOG_INFO, LOG_INFO, LOG_WARN};
     struct error e = {0};
-    if (log_open(s->config.logfile, levels[s->config.loglevel], &e) != STATUS_OK)
+    if (log_open(s->config.logfile, config_log_level(&s->config), &e) != STATUS_OK)
         return usage_error(e.text);
     open_syslog(&s->config);
     log_info("server", "starting", "version=%s pid=%d", PACKAGE_VERSION, (int)getpid());

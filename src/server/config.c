@@ -130,7 +130,7 @@ static enum status check_choice(const struct config_row *row, struct bytes value
         }
     }
     struct buf list = {0};
-    for (size_t i = 0; row->choices[i] != NULL; i++)
+    for (size_t i = 0; row->choices[i + row->newer_choices] != NULL; i++)
         buf_printf(&list, "%s%s", i > 0 ? ", " : "", row->choices[i]);
     fail(e, STATUS_INVALID, "argument(s) must be one of the following: %.*s", (int)list.size,
          (const char *)buf_data(&list));
@@ -288,7 +288,6 @@ void config_assign_output_limits(struct config *c, const char *canonical)
     buf_clear(&whole);
 }
 
-/* What a file of users protected would be open if it were ignored. */
 /* Octal, as chmod takes it. */
 bool config_check_permissions(struct bytes value, struct buf *canonical, struct error *e)
 {
@@ -334,6 +333,20 @@ bool config_check_save(struct bytes value, struct buf *canonical, struct error *
     return false;
 }
 
+bool config_check_shutdown(struct bytes value, struct buf *canonical, struct error *e)
+{
+    static const char *const flags[] = {"default", "save", "nosave", "now", "force", NULL};
+    static const struct config_row row = {.choices = flags};
+    struct bytes word = BYTES_NONE;
+    next_word(&value, &word);
+    while (check_choice(&row, word, canonical, e) == STATUS_OK) {
+        if (!next_word(&value, &word))
+            return true;
+        buf_append_u8(canonical, ' ');
+    }
+    return false;
+}
+
 bool config_check_three_numbers(struct bytes value, struct buf *canonical, struct error *e)
 {
     size_t count;
@@ -362,6 +375,13 @@ bool config_check_percentiles(struct bytes value, struct buf *canonical, struct 
         buf_printf(canonical, "%s%.17g", count > 0 ? " " : "", percent);
     }
     return true;
+}
+
+/* "nothing" keeps errors: a node that does not start must say why. */
+enum log_level config_log_level(const struct config *c)
+{
+    static const enum log_level levels[] = {LOG_DEBUG, LOG_INFO, LOG_INFO, LOG_WARN, LOG_ERROR};
+    return levels[c->loglevel];
 }
 
 uint32_t config_level_max(const struct config *c)

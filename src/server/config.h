@@ -14,6 +14,7 @@
 #define SERVER_CONFIG_H
 
 #include "base/buf.h"
+#include "base/log.h"
 #include "runtime/certificates.h"
 
 enum config_kind {
@@ -85,7 +86,7 @@ struct config {
     /* files and log */
     const char *dbfilename; /* of SAVE, in dir */
     const char *dir, *logfile, *pidfile, *raft_trace, *archive_dir;
-    int64_t loglevel; /* debug verbose notice warning */
+    int64_t loglevel; /* see config_log_level() */
     bool daemonize;
     bool syslog_enabled;
     const char *syslog_ident;
@@ -142,6 +143,7 @@ struct config_row {
     const char *text; /* default */
     int64_t min, max;
     const char *const *choices; /* CONFIG_ENUM; ends with NULL */
+    size_t newer_choices;       /* the last so many: the error text is that of Redis 7.0 */
     size_t field;               /* offset in struct config; unused if CONFIG_REMEMBERED */
     /* CONFIG_SPECIAL: appends the canonical form; false: *e says why not. */
     bool (*check)(struct bytes value, struct buf *canonical, struct error *e);
@@ -195,6 +197,8 @@ bool config_wants_tls(const struct config *c);
 
 /* The port that other nodes and clients are told. */
 uint16_t config_client_port(const struct config *c);
+
+enum log_level config_log_level(const struct config *c);
 
 /* The highest feature level that this node lets others and itself believe to know. */
 uint32_t config_level_max(const struct config *c);

@@ -12,6 +12,7 @@
 #include "command/acl_user.h"
 #include "command/settings.h"
 #include "keyspace/keyspace.h"
+#include "kv/disk.h"
 #include "server/config.h"
 #include "server/config_table.h"
 #include "server/config_users.h"
@@ -741,7 +742,7 @@ static enum status replace_file(const char *path, struct bytes content, struct e
         return status;
     }
     if (is_good && rename(temp, path) == 0)
-        return STATUS_OK;
+        return disk_sync(disk_real(), path, e);
     const int why = errno;
     unlink(temp);
     return fail(e, STATUS_IO, "%s: %s", path, strerror(why));

@@ -7,7 +7,7 @@
 #include "server/config_table.h"
 #include "server/io_threads.h"
 
-static const char *const loglevels[] = {"debug", "verbose", "notice", "warning", NULL};
+static const char *const loglevels[] = {"debug", "verbose", "notice", "warning", "nothing", NULL};
 static const char *const debug_commands[] = {"no", "local", "yes", NULL};
 static const char *const appendfsyncs[] = {"everysec", "always", "no", NULL};
 static const char *const no_yes_relative[] = {"no", "yes", "relative", "absolute", NULL};
@@ -20,7 +20,6 @@ static const char *const diskless[] = {"disabled", "on-empty-db", "swapdb", NULL
 static const char *const endpoints[] = {"ip", "hostname", "unknown-endpoint", NULL};
 static const char *const propagation[] = {"ignore", "panic", "panic-on-replicas", NULL};
 static const char *const supervised[] = {"upstart", "systemd", "auto", "no", NULL};
-static const char *const shutdowns[] = {"default", "save", "nosave", "now", "force", NULL};
 static const char *const facilities[] = {"user",   "local0", "local1", "local2", "local3",
                                          "local4", "local5", "local6", "local7", NULL};
 
@@ -120,7 +119,8 @@ const struct config_row config_rows[] = {
     STRING("dbfilename", dbfilename, "dump.rdb", FIXED | CONFIG_PROTECTED),
     STRING("logfile", logfile, "", FIXED),
     STRING("pidfile", pidfile, "", FIXED),
-    ENUM("loglevel", loglevel, "notice", loglevels, 0),
+    {.name = "loglevel", .kind = CONFIG_ENUM, .text = "notice", .choices = loglevels,
+     .newer_choices = 1, FIELD(loglevel)},
     BOOL("daemonize", daemonize, "no", FIXED),
     BOOL("syslog-enabled", syslog_enabled, "no", FIXED),
     STRING("syslog-ident", syslog_ident, "redis", FIXED),
@@ -227,8 +227,8 @@ const struct config_row config_rows[] = {
     ALIAS("lua-time-limit"),
     NO_SPECIAL("latency-tracking-info-percentiles", "50 99 99.9", config_check_percentiles),
     NO_INT("shutdown-timeout", "10", 0, INT_MAX),
-    NO_ENUM("shutdown-on-sigint", "default", shutdowns),
-    NO_ENUM("shutdown-on-sigterm", "default", shutdowns),
+    NO_SPECIAL("shutdown-on-sigint", "default", config_check_shutdown),
+    NO_SPECIAL("shutdown-on-sigterm", "default", config_check_shutdown),
     NO_ENUM("propagation-error-behavior", "ignore", propagation),
     NO_STRING("ignore-warnings", ""),
     NO_BOOL_FIXED("always-show-logo", "no"),

@@ -48,7 +48,6 @@ void server_init(struct server *s)
 
 void server_settings_changed(struct server *s)
 {
-    static const enum log_level levels[] = {LOG_DEBUG, LOG_INFO, LOG_INFO, LOG_WARN};
     const struct config *config = &s->config;
     uint64_t slow_us = UINT64_MAX;
     if (config->slowlog_log_slower_than >= 0 && config->slowlog_max_len > 0)
@@ -56,7 +55,7 @@ void server_settings_changed(struct server *s)
     if (config->latency_threshold_ms > 0)
         slow_us = MIN(slow_us,
                       (uint64_t)MIN(config->latency_threshold_ms, INT64_MAX / 1000) * 1000);
-    log_set_level(levels[config->loglevel]);
+    log_set_level(config_log_level(config));
     if (s->node != NULL)
         node_settings_changed(s->node);
     if (s->io != NULL)

@@ -79,6 +79,8 @@ static void bad_values_are_refused_in_redis_words(void **state)
                   "percentage argument must be less or equal to 100");
     check_refused("loglevel", "x", "argument(s) must be one of the following: debug, verbose, "
                                    "notice, warning");
+    check_refused("shutdown-on-sigint", "now x", "argument(s) must be one of the following: "
+                                                 "default, save, nosave, now, force");
     check_refused("save", "900", "Invalid save parameters");
     check_refused("client-output-buffer-limit", "normal 0 0",
                   "Wrong number of arguments in buffer limit configuration.");
@@ -117,6 +119,10 @@ static void values_are_kept_in_canonical_form(void **state)
     assert_int_equal(c.cache_size, 1000000);
     set(&c, "protected-mode", "NO");
     assert_false(c.protected_mode);
+    set(&c, "loglevel", "Nothing");
+    assert_int_equal(config_log_level(&c), LOG_ERROR);
+    set(&c, "shutdown-on-sigterm", "NOSAVE  now force");
+    assert_string_equal(get(&c, "shutdown-on-sigterm"), "nosave now force");
     set(&c, "slave-priority", "7"); /* an alias: one value under two names */
     set(&c, "primaryauth", "x"); /* Valkey 9 writes masterauth so */
     assert_string_equal(get(&c, "replica-priority"), "7");
