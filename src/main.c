@@ -11,6 +11,7 @@
 #include "admin/info.h"
 #include "base/log.h"
 #include "base/panic.h"
+#include "base/thread.h"
 #include "import/follower.h"
 #include "import/mover.h"
 #include "server/server.h"
@@ -51,6 +52,16 @@ static bool take_flag(int *argc, char **argv, const char *name)
         return true;
     }
     return false;
+}
+
+/* A file that got the number of a closed standard stream would be written to as that. */
+static void fill_standard_streams(void)
+{
+    int fd;
+    while ((fd = open("/dev/null", O_RDWR)) >= 0 && fd <= STDERR_FILENO)
+        continue;
+    if (fd >= 0)
+        close(fd);
 }
 
 /* daemonize: goes on in a process of its own. The one that was started ends when the node serves,
@@ -113,6 +124,7 @@ static const char abort_text[] =
 
 static int run(struct server *s)
 {
+    fill_standard_streams();
     panic_explain_aborts(abort_text);
     int result = 0, ready = -1;
     if (s->config.daemonize && (ready = detach(&result)) < 0)
@@ -124,6 +136,9 @@ static int run(struct server *s)
     log_info("server", "starting", "version=%s pid=%d", PACKAGE_VERSION, (int)getpid());
     bool has_started = true;
     log_notes(&s->config);
+    if (!thread_raise_stack_limit())
+        log_warn("server", "a deeply nested script can end this node", "%s",
+                 "change=\"ulimit -s 8192\"");
     struct http *http = NULL;
     if (server_open(s, &e) == STATUS_OK && http_open(s, &http, &e) == STATUS_OK) {
         http_start(http);

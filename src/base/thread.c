@@ -4,6 +4,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <time.h>
 
 #include "base/bytes.h"
@@ -46,6 +47,17 @@ int thread_start_detached(const char *name, void *(*run)(void *), void *context)
     if (outcome == 0)
         pthread_detach(thread);
     return outcome;
+}
+
+bool thread_raise_stack_limit(void)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_STACK, &limit) != 0)
+        return false;
+    if (limit.rlim_cur >= STACK_BYTES_MIN)
+        return true;
+    limit.rlim_cur = MIN(STACK_BYTES_MIN, limit.rlim_max);
+    return setrlimit(RLIMIT_STACK, &limit) == 0 && limit.rlim_cur == STACK_BYTES_MIN;
 }
 
 size_t thread_processors(void)

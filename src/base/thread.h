@@ -4,6 +4,7 @@
 #define BASE_THREAD_H
 
 #include <pthread.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 /* run(context) in a thread of that name (15 bytes at most). Signals do not come there: they are for
@@ -11,6 +12,9 @@
 void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context);
 /* One that nobody joins, and without which the process can go on: 0, or an errno. */
 int thread_start_detached(const char *name, void *(*run)(void *), void *context);
+
+/* Lets the main thread's stack grow as far as the others'. false: the hard limit is lower. */
+bool thread_raise_stack_limit(void);
 
 /* How many this process can use: by its affinity, and by its quota at the first call. 0: more than
  * the system call tells of. */

@@ -105,8 +105,20 @@ def a_fresh_volume_founds_a_cluster() -> None:
             return subprocess.run(["bash", "-c", script, "avow-container", "serve"], env=env, capture_output=True, text=True,
                                   timeout=30, check=True).stdout
         assert "--cluster-init yes" in started()
+        open(os.path.join(data, "dump.rdb"), "w").close()
+        assert "--cluster-init yes" in started()
         os.mkdir(os.path.join(data, "log"))
         assert "--cluster-init" not in started()
+
+
+def closed_streams_and_a_small_stack_do_no_harm() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        node.wrapper = ["sh", "-c", 'ulimit -Ss 512 && exec "$@" <&- >&- 2>&-', "sh"]
+        cluster.form()
+        nested = "local function f() return string.gsub('a', 'a', f) end return select(2, pcall(f))"
+        assert b"stack overflow" in node.call("EVAL", nested, 0)
+        assert {os.readlink("/proc/%d/fd/%d" % (node.process.pid, fd)) for fd in range(3)} == {"/dev/null"}
 
 
 def threads_of(node):
@@ -134,4 +146,5 @@ def a_lone_node_needs_no_consensus_thread_until_others_come():
 
 TESTS = [a_log_file_that_was_renamed_is_opened_anew, a_fresh_volume_founds_a_cluster,
          a_lone_node_needs_no_consensus_thread_until_others_come,
+         closed_streams_and_a_small_stack_do_no_harm,
          the_service_manager_is_told_how_far_a_node_is]
