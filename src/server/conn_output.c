@@ -34,11 +34,11 @@ void conn_check_output(struct conn *c)
     struct server *s = c->server;
     const struct output_limit *limit = &s->config.output_limits[conn_class(c)];
     if (limit->soft_bytes == 0 || c->out.size < limit->soft_bytes)
-        c->soft_limit_since_ms = 0;
-    else if (c->soft_limit_since_ms == 0)
-        c->soft_limit_since_ms = s->now_ms;
-    const bool soft = c->soft_limit_since_ms != 0 &&
-                      s->now_ms - c->soft_limit_since_ms > limit->soft_seconds * 1000;
+        c->soft_limit_since_us = 0;
+    else if (c->soft_limit_since_us == 0)
+        c->soft_limit_since_us = s->now_us;
+    const bool soft = c->soft_limit_since_us != 0 &&
+                      (s->now_us - c->soft_limit_since_us) / 1000 > limit->soft_seconds * 1000;
     const bool hard = limit->hard_bytes != 0 &&
                       (c->lost_reply || c->out.size >= limit->hard_bytes);
     if (!soft && !hard)

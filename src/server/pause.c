@@ -15,21 +15,19 @@ bool pause_holds(struct conn *c, uint32_t flags)
 static void end_pause(struct server *s)
 {
     s->pause = PAUSE_NONE;
-    s->pause_until_ms = 0;
+    s->pause_until_us = 0;
     conns_resume(s);
 }
 
 void pause_turn(struct server *s)
 {
-    if (s->pause != PAUSE_NONE && s->now_ms >= s->pause_until_ms)
+    if (s->pause != PAUSE_NONE && s->now_us >= s->pause_until_us)
         end_pause(s);
 }
 
 uint64_t pause_due_us(const struct server *s)
 {
-    if (s->pause == PAUSE_NONE)
-        return UINT64_MAX;
-    return s->now_us + (s->pause_until_ms - s->now_ms) * 1000;
+    return s->pause == PAUSE_NONE ? UINT64_MAX : s->pause_until_us;
 }
 
 void client_pause(struct server *s, struct conn *c, struct exec *x)
@@ -45,7 +43,6 @@ void client_pause(struct server *s, struct conn *c, struct exec *x)
         }
     }
     int64_t timeout_ms;
-    uint64_t until_ms;
     if (!bytes_to_int64(x->args[2], &timeout_ms)) {
         reply_error(x, "ERR timeout is not an integer or out of range");
         return;
@@ -54,12 +51,9 @@ void client_pause(struct server *s, struct conn *c, struct exec *x)
         reply_error(x, "ERR timeout is negative");
         return;
     }
-    if (__builtin_add_overflow(s->now_ms, (uint64_t)timeout_ms, &until_ms)) {
-        reply_error(x, "ERR timeout is out of range");
-        return;
-    }
+    const uint64_t until_us = s->now_us + (uint64_t)MIN(timeout_ms, INT64_MAX / 1000) * 1000;
     s->pause = MAX(pause, s->pause);
-    s->pause_until_ms = MAX(until_ms, s->pause_until_ms);
+    s->pause_until_us = MAX(until_us, s->pause_until_us);
     reply_ok(x);
 }
 

@@ -174,7 +174,7 @@ struct server {
     struct complaints tls_strangers; /* on the port without TLS */
 
     enum pause pause;
-    uint64_t pause_until_ms;
+    uint64_t pause_until_us;
     uint64_t founding_late_us;   /* when the log is told what a new cluster waits for */
     bool has_pidfile;            /* of its own: a second start must leave that of the first */
     bool is_ready;               /* serves data; else -LOADING */

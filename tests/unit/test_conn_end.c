@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "conn_world.h"
+#include "server/pause.h"
 
 /* Closed with bytes unread, its socket sends a reset. */
 static void reset(struct conn *c, int client)
@@ -184,6 +185,21 @@ static void who_is_paused_is_not_idle(void **state)
     assert_string_equal(received(w), "");
 }
 
+static void a_pause_does_not_follow_the_wall_clock(void **state)
+{
+    struct world *w = *state;
+    struct server *s = w->server;
+    send_text(w, "CLIENT PAUSE 1000\r\n");
+    assert_string_equal(received(w), "+OK\r\n");
+    s->now_ms += 3600000;
+    pause_turn(s);
+    assert_int_equal(s->pause, PAUSE_ALL);
+    s->now_ms -= 7200000;
+    s->now_us += 1000000;
+    pause_turn(s);
+    assert_int_equal(s->pause, PAUSE_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -197,6 +213,7 @@ int main(void)
         TEST(the_end_of_a_blocked_client_is_noticed),
         TEST(who_waits_for_room_is_not_idle),
         TEST(who_is_paused_is_not_idle),
+        TEST(a_pause_does_not_follow_the_wall_clock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
