@@ -24,17 +24,20 @@ static void finish(struct server *s, struct conn *c, struct exec *x)
         reply_error_bytes(x, bytes_from(said, 1));
 }
 
-static void end_job(struct server *s, struct mover *m, struct bytes said)
+static void end_move(struct pending *p, struct bytes said)
 {
-    struct pending *p = m->job;
-    m->job = NULL;
-    m->free_us = s->now_us;
-    if (p == NULL)
-        return;
     buf_reset(&p->lines[0]);
     buf_append_bytes(&p->lines[0], said);
     p->move = MOVE_ENDED;
     p->asked = false; /* pending_turn() replies */
+}
+
+static void end_job(struct server *s, struct mover *m, struct bytes said)
+{
+    if (m->job != NULL)
+        end_move(m->job, said);
+    m->job = NULL;
+    m->free_us = s->now_us;
 }
 
 /* --- movers ----------------------------------------------------------------------------------- */
@@ -71,13 +74,25 @@ static struct mover *find_mover(struct server *s)
     return unused;
 }
 
+static bool has_movers(const struct server *s)
+{
+    for (size_t i = 0; i < MOVERS_MAX; i++)
+        if (s->movers[i].child.pid != 0)
+            return true;
+    return false;
+}
+
 static void hand_out(struct server *s)
 {
     struct pending *p;
     while ((p = first_waiting(s)) != NULL) {
         struct mover *m = find_mover(s);
-        if (m == NULL)
+        if (m == NULL && has_movers(s))
             return;
+        if (m == NULL) {
+            end_move(p, BYTES("-IOERR no process can be started to move keys, not executed"));
+            continue;
+        }
         struct conn *c = conn_by_id(s, m->child.conn);
         c->session.db = p->slot->conn->session.db;
         conn_push(c, buf_bytes(&p->lines[0]));

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import os
+import resource
 import signal
 import threading
 import time
@@ -189,5 +190,19 @@ def what_is_written_meanwhile_is_not_lost() -> None:
         cluster.check_equal()
 
 
+def without_a_process_for_it_migrate_is_refused() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        client = Client(node.address)
+        client.call("SET", "k", "v")
+        limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+        assert "no process can be started" in refusal(client, "MIGRATE", node.host, node.port, "k", 1, 1000)
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+        assert client.call("GET", "k") == b"v"
+
+
 TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_does_not_move_it,
-         a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody, what_is_written_meanwhile_is_not_lost]
+         a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody, what_is_written_meanwhile_is_not_lost,
+         without_a_process_for_it_migrate_is_refused]
