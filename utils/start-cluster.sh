@@ -373,7 +373,7 @@ wait_write() {
     local i answer=""
     for ((i = 0; i < 60; i++)); do
         answer=$(ask "$1" SET avow:start-cluster "node $1")
-        [ "$answer" != OK ] || return 0
+        [ "$answer" != OK ] || { ask "$1" DEL avow:start-cluster >/dev/null; return 0; }
         sleep 0.25
     done
     [[ $answer != *"belongs to no cluster"* ]] || die "node $1 has no data; it comes back by: $again --replace $1"
@@ -432,7 +432,6 @@ start_all() {
         show_node "$i"
     done
     i=$(numbers | sed -n 1p)
-    ask "$i" DEL avow:start-cluster >/dev/null
     [ -z "$dashboard" ] || tell_dashboard
     echo "ready; try: redis-cli -p $(port_of "$i")${tls:+ --tls --cacert $(printf %q "$dir/tls/ca.crt")}"
 }
