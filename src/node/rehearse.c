@@ -1,8 +1,8 @@
 /* rehearse.c -- commands that walk are rehearsed by the readers while walks sleep on the disk
  * (command/rehearsal.h), once the rows that they name are there (fetch.c).
  *
- * A rehearsal doubles the work. So while walks do not sleep, only one in PROBE_US is rehearsed, to
- * find out when they begin to; and the next one behind each that slept. */
+ * A rehearsal doubles the work. So while walks do not sleep, at most one request or entry in
+ * PROBE_US is rehearsed, to find out when they begin to; and the next one behind each that slept. */
 
 #include "node/shard_internal.h"
 
@@ -14,7 +14,8 @@
 
 #define REHEARSALS_MAX 1024 /* at once; a walk beyond them reads the disk itself */
 #define PROBE_US 10000
-#define PROBE_PAUSE 4      /* times as long as one took in vain, where that is more */
+#define PROBE_PAUSE 4      /* times as long as each took in vain: an entry may have hundreds */
+#define RUN_MIN_US 250     /* as which one counts at least, with its way to a thread and back */
 #define RUN_MAX_US 1000000 /* a flush may wait for its snapshot */
 #define COST 3 /* of a rehearsal, in fetches of a row: walks have to sleep that much longer */
 
@@ -28,11 +29,15 @@ struct rehearsal_job {
     uint64_t began_us, took_us, slept_us;
 };
 
+static uint64_t run_us(const struct rehearsal_job *j)
+{
+    return j->shard->o.clock.boot_us(j->shard->o.clock.context) - j->began_us;
+}
+
 static bool is_wanted(void *context)
 {
     struct rehearsal_job *j = context;
-    j->took_us = j->shard->o.clock.boot_us(j->shard->o.clock.context) - j->began_us;
-    return j->took_us < RUN_MAX_US && !shard_stops(j->shard);
+    return run_us(j) < RUN_MAX_US && !shard_stops(j->shard);
 }
 
 static void work(struct job *job)
@@ -45,6 +50,7 @@ static void work(struct job *job)
     j->began_us = watch.began_us;
     rehearsal_run(j->rehearsal, state, is_wanted, j);
     j->slept_us = sleep_watch_end(&j->shard->o, watch);
+    j->took_us = run_us(j);
     kv_close(state);
 }
 
@@ -63,8 +69,9 @@ static void done(struct job *job)
     sleeps_note(&all->sleeps, j->slept_us / COST);
     if (j->slept_us > 0)
         all->probe_us = 0;
-    else if (PROBE_PAUSE * j->took_us > PROBE_US)
-        all->probe_us = j->shard->now_us + PROBE_PAUSE * j->took_us;
+    else if (all->probe_us != 0)
+        all->probe_us = MIN(all->probe_us + PROBE_PAUSE * MAX(j->took_us, RUN_MIN_US),
+                            j->shard->now_us + PROBE_PAUSE * RUN_MAX_US);
     machine_rehearsed(j->shard->machine, j->rehearsal);
     fetch_arrived(j->shard, j->awaited);
     job_free(j);

@@ -516,6 +516,24 @@ static void all_walks_are_rehearsed_only_while_walks_sleep(void **state)
     sw_clear(&w);
 }
 
+/* Pollers that find nothing leave their key as it was flushed, so each of them may be cold. */
+static void entries_of_warm_writes_are_seldom_rehearsed(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    measure_reads(&w, 0);
+    w.shard->warm_us = NEVER;
+    write_now(&w, "EXISTS z");
+    for (const uint64_t end_us = w.now_us + 400000; w.now_us < end_us;) {
+        for (int i = 0; i < 50; i++)
+            sw_write(&w, NULL, "ZREMRANGEBYSCORE z 5000 6000");
+        fetched_rows(&w);
+    }
+    assert_in_range(rehearsals(&w), 100, 450);
+    sw_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -533,6 +551,7 @@ int main(void)
         cmocka_unit_test(the_walks_of_a_pipeline_are_rehearsed_side_by_side),
         cmocka_unit_test(in_the_log_each_node_rehearses_writes_and_the_origin_reads),
         cmocka_unit_test(all_walks_are_rehearsed_only_while_walks_sleep),
+        cmocka_unit_test(entries_of_warm_writes_are_seldom_rehearsed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
