@@ -51,7 +51,7 @@ static struct backup *of(struct job *job)
 static void open_work(struct job *job)
 {
     struct backup *b = of(job);
-    b->status = backup_open(&b->writer, b->admin->path, b->node_dir, &b->error);
+    b->status = backup_open(&b->writer, b->admin->path, b->place.dir, &b->error);
     if (b->status == STATUS_OK)
         b->status = backup_log_path(&b->writer, b->log.dir, &b->error);
 }
@@ -218,7 +218,6 @@ void backup_admin(struct consensus *c, struct admin *admin)
     }
     struct backup *b = &c->backup;
     b->admin = admin;
-    b->node_dir = c->o.dir;
     b->reserve = c->o.disk_reserve;
     b->begun_us = b->budget_us = c->now_us;
     b->budget = b->wait_us = b->id = 0;

@@ -53,7 +53,6 @@ struct backup {
     enum backup_step step;
     struct admin *admin;
     struct snapshot_place place;
-    const char *node_dir;
     uint64_t reserve; /* bytes that stay free */
     raft_index flush_to; /* what the state holds at least */
     struct backup_writer writer;

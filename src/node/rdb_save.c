@@ -48,7 +48,7 @@ static bool write_piece(void *context, struct bytes piece)
     else if (atomic_load(&r->is_cancelled))
         r->status = fail(&r->error, STATUS_CLOSED, CANCELLED);
     else
-        r->status = disk_space(disk, r->dir, &free_bytes, &r->error);
+        r->status = disk_space(disk, r->place.dir, &free_bytes, &r->error);
     if (r->status == STATUS_OK && free_bytes < r->reserve + piece.size)
         r->status = fail(&r->error, STATUS_NO_SPACE,
                          "the disk of this node has no room for the file: "
@@ -219,7 +219,6 @@ void rdb_save_admin(struct consensus *c, struct admin *admin)
         return;
     }
     r->admin = admin;
-    r->dir = c->o.dir;
     r->reserve = c->o.disk_reserve;
     r->workers = c->o.workers;
     r->bytes = r->keys = r->id = 0;

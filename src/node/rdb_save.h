@@ -31,7 +31,6 @@ struct rdb_save {
     atomic_bool is_cancelled; /* the job looks at it, too */
     struct snapshot_place place;
     struct workers_port workers;
-    const char *dir;  /* of the node */
     uint64_t reserve; /* bytes that stay free */
     raft_index flush_to;
     uint64_t wait_us;
