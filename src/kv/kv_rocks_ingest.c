@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -20,6 +21,14 @@ static void ingest_path(const struct kv_rocks *k, const char *name, char path[st
 {
     const int size = snprintf(path, DISK_PATH_MAX, "%s/" ROCKS_INGEST_DIR "/%s", k->path, name);
     CHECK(size > 0 && size < DISK_PATH_MAX); /* sweep_ingest_dir() made a longer one */
+}
+
+/* It is mostly empty, and clean-up jobs remove such. An error shows at its first file. */
+static void keep_ingest_dir(const struct kv_rocks *k)
+{
+    char path[DISK_PATH_MAX];
+    ingest_path(k, "", path);
+    mkdir(path, 0750);
 }
 
 static rocksdb_sstfilewriter_t *file_begin(struct kv_rocks *k, const char *path, char **text)
@@ -137,6 +146,7 @@ enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct e
     CHECK(!k->wal);
     CHECK(!k->read_only);
     char ranges[DISK_PATH_MAX], rows[DISK_PATH_MAX], spacers[KV_LEVELS][DISK_PATH_MAX];
+    keep_ingest_dir(k);
     ingest_path(k, "ranges.sst", ranges);
     ingest_path(k, "rows.sst", rows);
 

@@ -32,7 +32,12 @@ static void look_work(struct job *job)
 
 static void write_work(struct job *job)
 {
-    of(job)->status = segment_task_run(&of(job)->task, &of(job)->error);
+    struct archive *a = of(job);
+    /* Who prunes old segments may have removed their folder too. */
+    a->status = a->status == STATUS_NOT_FOUND ? disk_make_dir(a->task.disk, a->task.dir, &a->error)
+                                              : STATUS_OK;
+    if (a->status == STATUS_OK)
+        a->status = segment_task_run(&a->task, &a->error);
 }
 
 static void job_ended(struct job *job)

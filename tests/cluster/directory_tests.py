@@ -7,6 +7,7 @@ from pathlib import Path
 
 import disk_tests
 from avow import Cluster, Node
+from backup_tests import archived
 from damage_tests import OPTIONS, fill, read_all
 from digest_tests import wait_for
 from recover_tests import check
@@ -62,6 +63,19 @@ def others_files_in_the_directory_stay() -> None:
         node.start()
         assert node.info("raft")["raft_role"] == "waiting"
         assert [path.read_text() for path in paths] == ["mine", "mine"]
+
+
+def folders_that_a_clean_up_removed_are_made_again() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        node.options = ["--archive-dir", cluster.directory + "/archive", "--archive-interval", "1"]
+        cluster.form()
+        archived(node, int(node.info("raft")["raft_commit_index"]))
+        shutil.rmtree(cluster.directory + "/archive/node-1")
+        Path(node.home, "state/1/ingest").rmdir()
+        node.call("SET", "k", "v")
+        assert node.call("SAVE") == b"OK"
+        archived(node, int(node.info("raft")["raft_commit_index"]))
 
 
 def a_lost_or_wrong_current_does_not_cost_the_only_state() -> None:
@@ -221,6 +235,7 @@ def log_and_state_may_have_disks_of_their_own() -> None:
 
 TESTS = [
     others_files_in_the_directory_stay,
+    folders_that_a_clean_up_removed_are_made_again,
     a_lost_or_wrong_current_does_not_cost_the_only_state,
     the_state_of_another_cluster_is_refused,
     a_state_without_its_log_is_refused_and_salvaged,
