@@ -271,21 +271,30 @@ static enum status real_space(struct disk *d, const char *path, uint64_t *free_b
     return STATUS_OK;
 }
 
+/* The system makes a failing disk read-only, and avow-check is needed just then. */
+static int open_or_create(const char *path, bool *is_writable)
+{
+    const int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+    *is_writable = fd >= 0;
+    return fd < 0 && errno == EROFS ? open(path, O_RDONLY | O_CLOEXEC) : fd;
+}
+
 static enum status real_mark_open(struct disk *d, const char *path, struct disk_mark **mark,
                                   struct error *e)
 {
-    const int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+    bool is_writable;
+    const int fd = open_or_create(path, &is_writable);
     if (fd < 0)
         return system_failed(e, "open", path);
     uint64_t word = 0;
     enum status status = STATUS_OK;
-    const int allocated = posix_fallocate(fd, 0, sizeof(word));
+    const int allocated = is_writable ? posix_fallocate(fd, 0, sizeof(word)) : 0;
     if (allocated != 0) {
         errno = allocated;
         status = system_failed(e, "allocate", path);
     } else if (pread(fd, &word, sizeof(word), 0) != (ssize_t)sizeof(word)) {
         status = system_failed(e, "read", path);
-    } else {
+    } else if (is_writable) {
         status = sync_parent(path, e);
     }
     if (status != STATUS_OK) {
@@ -327,7 +336,8 @@ enum status disk_lock(const char *dir, struct disk_lock **lock, struct error *e)
     const enum status status = disk_join(path, dir, "LOCK", e);
     if (status != STATUS_OK)
         return status;
-    const int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+    bool is_writable;
+    const int fd = open_or_create(path, &is_writable);
     if (fd < 0)
         return system_failed(e, "open", path);
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
@@ -338,7 +348,7 @@ enum status disk_lock(const char *dir, struct disk_lock **lock, struct error *e)
     }
     char owner[24];
     const int size = snprintf(owner, sizeof(owner), "%ld\n", (long)getpid());
-    if (ftruncate(fd, 0) != 0 || pwrite(fd, owner, (size_t)size, 0) != size) {
+    if (is_writable && (ftruncate(fd, 0) != 0 || pwrite(fd, owner, (size_t)size, 0) != size)) {
         const enum status failed = system_failed(e, "write", path);
         close(fd);
         return failed;

@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 
 import disk_tests
-from avow import Cluster, Node
+from avow import Cluster, Node, run
 from backup_tests import archived
 from damage_tests import OPTIONS, fill, read_all
 from digest_tests import wait_for
@@ -205,6 +205,21 @@ def recover_takes_a_state_that_is_ahead_of_its_log() -> None:
 
 
 @disk_tests.needs_mounts
+def a_read_only_disk_is_verified_and_salvaged() -> None:
+    with Cluster(1, namespaces=False, options=OPTIONS) as cluster:
+        node, home, data = filled(cluster)
+        run("mount", "--bind", "-o", "ro", str(home), str(home))
+        try:
+            assert "sound" in check(node, "verify")
+            check(node, "salvage", node.home + "-new")
+        finally:
+            run("umount", str(home))
+        node.home += "-new"
+        restart(node)
+        assert read_all(node) == data
+
+
+@disk_tests.needs_mounts
 def log_and_state_may_have_disks_of_their_own() -> None:
     for mounted, linked in (("log", "state"), ("state", "log")):
         cluster = Cluster(1, namespaces=False, options=("--disk-reserve", "32mb"))
@@ -244,5 +259,6 @@ TESTS = [
     a_wal_that_is_deleted_in_use_costs_no_write,
     a_log_that_is_deleted_in_use_stops_writes_and_is_salvaged_whole,
     recover_takes_a_state_that_is_ahead_of_its_log,
+    a_read_only_disk_is_verified_and_salvaged,
     log_and_state_may_have_disks_of_their_own,
 ]
