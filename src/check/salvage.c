@@ -1,8 +1,8 @@
 /* salvage.c -- a node's log is damaged or gone, and nobody else has its data: a new directory is
  * made of its state and of the entries behind that, up to the first one that cannot be read.
  *
- * Damage among the entries that the state has applied costs nothing. As with recover, all entries
- * that are taken count as committed. The old directory stays as it is. */
+ * Entries that the state has applied are not needed, but RocksDB opens no log that lacks a file and
+ * reads a WAL only up to its first damage. As with recover, all entries taken count as committed. */
 
 #include <inttypes.h>
 #include <stdio.h>
