@@ -2,7 +2,7 @@
  * made of its state and of the entries behind that, up to the first one that cannot be read.
  *
  * Entries that the state has applied are not needed, but RocksDB opens no log that lacks a file and
- * reads a WAL only up to its first damage. As with recover, all entries taken count as committed. */
+ * reads a WAL only up to its first damage. As with recover, entries taken count as committed. */
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -102,14 +102,19 @@ static uint64_t generation_named(const char *name)
     return bytes_to_uint64(bytes_from_string(name), &number) ? number : 0;
 }
 
+/* RocksDB makes a checkpoint as NAME.tmp. */
+static bool is_checkpoint(const char *name)
+{
+    int size = 0;
+    sscanf(name, CHECKPOINT_PREFIX "%*[0-9]%n", &size);
+    return size > 0 && (name[size] == '\0' || strcmp(name + size, ".tmp") == 0);
+}
+
 static bool is_left_over(const struct state_store *s, const char *name)
 {
-    const size_t prefix = strlen(CHECKPOINT_PREFIX);
     const uint64_t generation = generation_named(name);
-    uint64_t id;
-    if (strncmp(name, CHECKPOINT_PREFIX, prefix) == 0)
-        return bytes_to_uint64(bytes_from_string(name + prefix), &id);
-    return (generation != 0 && generation != s->generation) || strcmp(name, INCOMING_NAME) == 0;
+    return (generation != 0 && generation != s->generation) || is_checkpoint(name) ||
+           strcmp(name, INCOMING_NAME) == 0;
 }
 
 /* names: as disk_list() gives them. */

@@ -2,7 +2,7 @@
  * (command/rehearsal.h), once the rows that they name are there (fetch.c).
  *
  * A rehearsal doubles the work. So while walks do not sleep, at most one request or entry in
- * PROBE_US is rehearsed, to find out when they begin to; and the next one behind each that slept. */
+ * PROBE_US is rehearsed, to find out when they begin to; and the next behind each that slept. */
 
 #include "node/shard_internal.h"
 

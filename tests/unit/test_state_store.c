@@ -180,6 +180,7 @@ static void what_current_does_not_name_is_swept(enum place_kind kind)
     MUST(state_store_checkpoint(store, 1, &path, error));
     MUST(state_store_checkpoint(store, 1, &path, error)); /* replaces the first */
     MUST(disk_make_dir(place.disk, place_path(&place, "state/99"), error));
+    MUST(disk_make_dir(place.disk, place_path(&place, "state/checkpoint-2.tmp"), error));
     state_store_close(store);
     store = open_store(&place);
     struct buf names = {0};
