@@ -1,4 +1,4 @@
-"""operations_tests.py -- the blocks of commands in INSTALL.md, OPERATIONS.md and BACKUP.md, run as they stand there.
+"""operations_tests.py -- the blocks of commands in INSTALL.md, OPERATIONS.md, DIRECTORY.md and BACKUP.md, run as they stand there.
 
 Each node is a machine: its network namespace, where 127.0.0.1 is it. What is Debian's there (systemctl, apt-get,
 runuser, chown) is stood in for by scripts that do the same to the node of the test; paths are the node's.
@@ -219,5 +219,18 @@ def the_page_s_recovery_and_restore():
         assert [node.call("GET", "kept") for node in m.nodes] == [b"1"] * 3
 
 
-TESTS = [the_page_s_users_are_safe, the_page_s_upgrade_is_not_noticed,
+def the_page_s_log_disk_and_salvage():
+    with Machines(1, 1) as m:
+        node = m.nodes[0]
+        node.call("SET", "kept", "1")
+        m.run("move_log", node, DISK=m.backups)
+        m.cluster.wait_ready(node)
+        assert node.call("INCR", "kept") == 2
+        shutil.rmtree(m.backups)
+        assert "Kept: the state" in m.run("salvage", node)
+        m.cluster.wait_ready(node)
+        assert node.call("INCR", "kept") == 3
+
+
+TESTS = [the_page_s_users_are_safe, the_page_s_upgrade_is_not_noticed, the_page_s_log_disk_and_salvage,
          the_page_s_replacement_takes_the_place_of_a_dead_node, the_page_s_recovery_and_restore]
