@@ -61,11 +61,9 @@ static bool remove_unshared(struct trash *t)
     bool some_wait = false;
     if (disk_list(t->disk, t->dir, &names, &e) != STATUS_OK)
         log_warn("kv", "dead files stay for now", "error=\"%s\"", e.text);
-    for (size_t at = 0; at < names.size;) {
-        const char *name = (const char *)buf_data(&names) + at;
+    for (const char *name = NULL; disk_next_name(&names, &name);) {
         char path[DISK_PATH_MAX];
         struct stat file;
-        at += strlen(name) + 1;
         if (disk_join(path, t->dir, name, &e) != STATUS_OK)
             continue; /* not of trash_put() */
         if (stat(path, &file) == 0 && file.st_nlink > 1)

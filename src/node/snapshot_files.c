@@ -192,8 +192,7 @@ enum status snapshot_list(const struct snapshot_place *place, const char *path,
         status = fail(e, STATUS_INVALID, "%.100s: more than %d files", path, SNAPSHOT_FILES_MAX);
     if (status == STATUS_OK)
         files->files = xcalloc(count + 1, sizeof(*files->files));
-    const char *name = (const char *)buf_data(&names);
-    for (size_t i = 0; status == STATUS_OK && i < count; i++, name += strlen(name) + 1)
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);)
         status = add_listed(place, path, name, files, e);
     buf_clear(&names);
     return status;
