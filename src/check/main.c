@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/thread.h"
 #include "check/check.h"
 #include "kv/disk.h"
 #ifdef HAVE_CONFIG_H
@@ -175,6 +176,8 @@ static const char *parse_restore(int argc, char **argv, struct restore_options *
 static int run_restore(int argc, char **argv)
 {
     struct restore_options options;
+    if (!thread_raise_stack_limit())
+        fputs("avow-check: a deeply nested script can end this run (ulimit -s 8192)\n", stderr);
     for (int i = 2; i < argc && i < 4; i++)
         disk_trim_slashes(argv[i]);
     const char *wrong = parse_restore(argc, argv, &options);

@@ -7,6 +7,8 @@ import tempfile
 import time
 
 from avow import Cluster
+from backup_tests import archived, backup
+from recover_tests import CHECK
 
 PATIENCE = 10  # SERVICE_PATIENCE_US
 
@@ -115,10 +117,16 @@ def closed_streams_and_a_small_stack_do_no_harm() -> None:
     with Cluster(1, namespaces=False) as cluster:
         node = cluster.nodes[0]
         node.wrapper = ["sh", "-c", 'ulimit -Ss 512 && exec "$@" <&- >&- 2>&-', "sh"]
+        archive, series, restored = (os.path.join(cluster.directory, name) for name in ("archive", "series", "restored"))
+        node.options = ["--archive-dir", archive, "--archive-interval", "1"]
         cluster.form()
         nested = "local function f() return string.gsub('a', 'a', f) end return select(2, pcall(f))"
         assert b"stack overflow" in node.call("EVAL", nested, 0)
         assert {os.readlink("/proc/%d/fd/%d" % (node.process.pid, fd)) for fd in range(3)} == {"/dev/null"}
+        backup(node, series)
+        node.call("EVAL", "redis.call('SET', 'k', 'v') " + nested, 0)
+        archived(node, int(node.info("raft")["raft_commit_index"]))
+        subprocess.run(node.wrapper + [CHECK, "restore", series, restored, "--archive", archive, "--apply"], check=True, timeout=60)
 
 
 def threads_of(node):
