@@ -200,6 +200,23 @@ static void a_pause_does_not_follow_the_wall_clock(void **state)
     assert_int_equal(s->pause, PAUSE_NONE);
 }
 
+static void a_soft_limit_does_not_follow_the_wall_clock(void **state)
+{
+    struct world *w = *state;
+    struct server *s = w->server;
+    struct conn *c = container_of(queue_first(&s->conns), struct conn, node);
+    s->config.output_limits[CLIENT_NORMAL] =
+        (struct output_limit){.soft_bytes = 1, .soft_seconds = 1};
+    buf_append_string(&c->out, "+OK\r\n");
+    conn_check_output(c);
+    s->now_ms -= 3600000;
+    conn_check_output(c);
+    assert_int_equal(c->state, CONN_OPEN);
+    s->now_us += 2000000;
+    conn_check_output(c);
+    assert_int_equal(c->state, CONN_CLOSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +231,7 @@ int main(void)
         TEST(who_waits_for_room_is_not_idle),
         TEST(who_is_paused_is_not_idle),
         TEST(a_pause_does_not_follow_the_wall_clock),
+        TEST(a_soft_limit_does_not_follow_the_wall_clock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
