@@ -13,6 +13,14 @@
 #define COUNTER_MAX 255
 #define USES_MAX 512 /* two to each page of the lines */
 #define ASKED_AHEAD 8
+/* A tag has the bits of a mixed key below those of the smallest table's line. So line and tag tell
+ * the key's line in a table of any size. */
+#define TAG_SHIFT (32 - LINE_BITS_MIN)
+/* Reads have the node's time, entries the log's. A use that is further ahead had a wrong clock. */
+#define SKEW_MINUTES 10
+#define MINUTES_MASK 0xffffff
+#define SAMPLE_RANK 64 /* a sample is so large that the wanted rank is this one in it */
+#define SAMPLE_LINES_MAX 2048
 
 struct place {
     uint32_t tag; /* 0: free */
@@ -38,6 +46,7 @@ struct access {
     struct use uses[USES_MAX]; /* not in lines yet */
     size_t use_count;
     enum access_kept kept;
+    struct lfu_rule lfu;
     uint64_t since_s;
     struct prng chance; /* decides nothing that another node sees */
 };
@@ -51,7 +60,6 @@ static size_t lines_size(const struct access *a)
 static void make_lines(struct access *a, uint32_t line_bits)
 {
     _Static_assert(sizeof(struct line) == LINE_SIZE, "a line is a line of the processor's cache");
-    free(a->memory);
     a->line_bits = line_bits;
     a->memory = xcalloc(1, lines_size(a) + LINE_SIZE);
     const uintptr_t at = (uintptr_t)a->memory;
@@ -62,6 +70,7 @@ struct access *access_new(void)
 {
     struct access *a = xcalloc(1, sizeof(*a));
     make_lines(a, LINE_BITS_MIN);
+    a->lfu = (struct lfu_rule){10, 1};
     prng_seed(&a->chance, 1);
     return a;
 }
@@ -71,18 +80,6 @@ void access_free(struct access *a)
     if (a != NULL)
         free(a->memory);
     free(a);
-}
-
-void access_resize(struct access *a, uint64_t keys, uint64_t now_s)
-{
-    uint32_t line_bits = LINE_BITS_MIN;
-    while (line_bits < LINE_BITS_MAX && (uint64_t)WAYS << line_bits < keys)
-        line_bits++;
-    if (line_bits == a->line_bits)
-        return;
-    make_lines(a, line_bits);
-    a->use_count = 0;
-    a->since_s = now_s;
 }
 
 void access_reset(struct access *a, uint64_t now_s)
@@ -100,6 +97,11 @@ void access_keep(struct access *a, enum access_kept kept, uint64_t now_s)
     a->kept = kept;
 }
 
+void access_set_lfu(struct access *a, struct lfu_rule rule)
+{
+    a->lfu = rule;
+}
+
 /* --- places ----------------------------------------------------------------------------------- */
 
 static uint64_t mix(uint64_t key)
@@ -115,7 +117,7 @@ static struct line *line_of(struct access *a, uint64_t key)
 
 static uint32_t tag_of(uint64_t key)
 {
-    return (uint32_t)mix(key) | 1;
+    return (uint32_t)(mix(key) >> TAG_SHIFT) | 1;
 }
 
 static struct place *find(struct access *a, uint64_t key)
@@ -135,11 +137,19 @@ static uint32_t pack(uint8_t counter, uint64_t now_s)
     return (uint32_t)(now_s / 60) << 8 | counter;
 }
 
-/* As Redis's LFUDecrAndReturn: one less for each minute that has passed. */
-static uint8_t decayed(uint32_t value, uint64_t now_s)
+/* now_s, or the value's own time where that is slightly ahead. */
+static uint64_t not_before(uint32_t value, uint64_t now_s)
 {
-    const uint32_t minutes = ((uint32_t)(now_s / 60) - (value >> 8)) & 0xffffff;
-    const uint32_t periods = minutes / ACCESS_DECAY_MINUTES, counter = value & COUNTER_MAX;
+    const uint64_t ahead = ((value >> 8) - now_s / 60) & MINUTES_MASK;
+    return ahead <= SKEW_MINUTES ? now_s + 60 * ahead : now_s;
+}
+
+/* As Redis's LFUDecrAndReturn: one less for each period that has passed. */
+static uint8_t decayed(const struct access *a, uint32_t value, uint64_t now_s)
+{
+    const uint32_t minutes = (not_before(value, now_s) / 60 - (value >> 8)) & MINUTES_MASK;
+    const uint32_t periods = a->lfu.decay_minutes == 0 ? 0 : minutes / a->lfu.decay_minutes;
+    const uint32_t counter = value & COUNTER_MAX;
     return (uint8_t)(counter - MIN(counter, periods));
 }
 
@@ -148,32 +158,50 @@ static uint8_t raised(struct access *a, uint8_t counter)
 {
     if (counter == COUNTER_MAX)
         return counter;
-    const uint32_t above = (uint32_t)(counter - MIN(counter, ACCESS_NEW_COUNTER));
-    return (uint8_t)(counter + prng_chance(&a->chance, 1, above * ACCESS_LOG_FACTOR + 1));
+    const uint64_t above = (uint64_t)(counter - MIN(counter, ACCESS_NEW_COUNTER));
+    return (uint8_t)(counter + (prng_below(&a->chance, above * a->lfu.log_factor + 1) == 0));
 }
 
 /* --- in and out ------------------------------------------------------------------------------- */
 
 static uint32_t warmth(const struct access *a, const struct place *p, uint64_t now_s)
 {
-    if (p->tag == 0)
+    if (p == NULL || p->tag == 0)
         return 0;
-    return a->kept == ACCESS_TIME ? p->value : decayed(p->value, now_s);
+    if (a->kept == ACCESS_FREQUENCY)
+        return 1u + decayed(a, p->value, now_s);
+    return p->value > now_s + 60 * (uint64_t)SKEW_MINUTES ? 1 : MAX(p->value, 1);
 }
 
-/* A place for a key that has none: a free one, or the coldest. */
+/* A free one, or the coldest. */
+static struct place *coldest_of(const struct access *a, struct line *line, uint64_t now_s)
+{
+    struct place *coldest = &line->places[0];
+    uint32_t least = warmth(a, coldest, now_s);
+    for (size_t i = 1; i < WAYS && least > 0; i++) {
+        const uint32_t other = warmth(a, &line->places[i], now_s);
+        if (other < least) {
+            coldest = &line->places[i];
+            least = other;
+        }
+    }
+    return coldest;
+}
+
+static void give_up(const struct access *a, struct line *line, const struct place *p,
+                    uint64_t now_s)
+{
+    const uint32_t now = (uint32_t)now_s, used_s = a->kept == ACCESS_TIME ? p->value : now;
+    if (p->tag != 0)
+        line->forgotten_s = MAX(line->forgotten_s, MIN(used_s, now));
+}
+
+/* A place for a key that has none. */
 static struct place *take(struct access *a, uint64_t key, uint64_t now_s)
 {
     struct line *line = line_of(a, key);
-    struct place *coldest = &line->places[0];
-    for (size_t i = 0; i < WAYS && coldest->tag != 0; i++)
-        if (line->places[i].tag == 0 ||
-            warmth(a, &line->places[i], now_s) < warmth(a, coldest, now_s))
-            coldest = &line->places[i];
-    if (coldest->tag != 0) {
-        const uint32_t used_s = a->kept == ACCESS_TIME ? coldest->value : (uint32_t)now_s;
-        line->forgotten_s = MAX(line->forgotten_s, used_s);
-    }
+    struct place *coldest = coldest_of(a, line, now_s);
+    give_up(a, line, coldest, now_s);
     coldest->tag = tag_of(key);
     return coldest;
 }
@@ -187,7 +215,7 @@ static void note(struct access *a, uint64_t key, uint64_t now_s)
     else if (a->kept == ACCESS_TIME)
         p->value = (uint32_t)now_s;
     else
-        p->value = pack(raised(a, decayed(p->value, now_s)), now_s);
+        p->value = pack(raised(a, decayed(a, p->value, now_s)), not_before(p->value, now_s));
 }
 
 static void forget(struct access *a, uint64_t key)
@@ -260,11 +288,81 @@ uint8_t access_frequency(struct access *a, uint64_t key, uint64_t now_s)
 {
     settle(a);
     const struct place *p = a->kept == ACCESS_FREQUENCY ? find(a, key) : NULL;
-    return decayed(p != NULL ? p->value : pack(ACCESS_NEW_COUNTER, unknown_since(a, key)), now_s);
+    const uint32_t value = p != NULL ? p->value : pack(ACCESS_NEW_COUNTER, unknown_since(a, key));
+    return decayed(a, value, now_s);
 }
 
 void access_set_frequency(struct access *a, uint64_t key, uint8_t counter, uint64_t now_s)
 {
     if (a->kept == ACCESS_FREQUENCY)
         put(a, key, pack(counter, now_s), now_s);
+}
+
+/* --- for eviction ----------------------------------------------------------------------------- */
+
+uint32_t access_warmth(struct access *a, uint64_t key, uint64_t now_s)
+{
+    settle(a);
+    return warmth(a, find(a, key), now_s);
+}
+
+static int warmest_first(const void *a, const void *b)
+{
+    const uint32_t *x = a, *y = b;
+    return (*x < *y) - (*x > *y);
+}
+
+uint32_t access_warmth_at_rank(struct access *a, uint64_t count, uint64_t now_s)
+{
+    const uint64_t all_lines = (uint64_t)1 << a->line_bits;
+    const uint64_t lines = SAMPLE_RANK * all_lines / MAX(count, 1) + 1;
+    if (lines > SAMPLE_LINES_MAX)
+        return UINT32_MAX;
+    settle(a);
+    const struct line *first = &a->lines[prng_below(&a->chance, all_lines - lines)];
+    uint32_t *sample = xmalloc(lines * WAYS * sizeof(*sample));
+    size_t size = 0;
+    for (size_t i = 0; i < lines * WAYS; i++) {
+        sample[size] = warmth(a, &first[i / WAYS].places[i % WAYS], now_s);
+        size += sample[size] > 0;
+    }
+    qsort(sample, size, sizeof(*sample), warmest_first);
+    const uint32_t found = size > SAMPLE_RANK ? sample[SAMPLE_RANK] : 0;
+    free(sample);
+    return found;
+}
+
+/* --- another size ----------------------------------------------------------------------------- */
+
+/* top: the line's number in the smallest table. */
+static void take_over(struct access *a, const struct line *from, uint64_t top, uint64_t now_s)
+{
+    a->since_s = MAX(a->since_s, (uint64_t)from->forgotten_s);
+    for (const struct place *p = from->places; p < from->places + WAYS; p++) {
+        if (p->tag == 0)
+            continue;
+        struct line *line = &a->lines[(top << 32 | p->tag) >> (64 - TAG_SHIFT - a->line_bits)];
+        struct place *coldest = coldest_of(a, line, now_s);
+        const bool is_warmer = warmth(a, p, now_s) > warmth(a, coldest, now_s);
+        give_up(a, line, is_warmer ? coldest : p, now_s);
+        if (is_warmer)
+            *coldest = *p;
+    }
+}
+
+void access_resize(struct access *a, uint64_t keys, uint64_t now_s)
+{
+    const uint32_t old_bits = a->line_bits;
+    uint32_t line_bits = LINE_BITS_MIN;
+    while (line_bits < LINE_BITS_MAX && (uint64_t)WAYS << line_bits < keys)
+        line_bits++;
+    if (line_bits == old_bits)
+        return;
+    settle(a);
+    const struct line *old = a->lines;
+    void *old_memory = a->memory;
+    make_lines(a, line_bits);
+    for (uint64_t i = 0; i < (uint64_t)1 << old_bits; i++)
+        take_over(a, &old[i], i >> (old_bits - LINE_BITS_MIN), now_s);
+    free(old_memory);
 }

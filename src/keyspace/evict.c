@@ -1,7 +1,9 @@
-/* evict.c -- see evict.h. Keys lie in the order of a hash, in memory as in the store, so any run of
- * rows is a fair sample: of each run the coldest SAMPLES-th part goes. Memory is looked at while it
- * has most of the state, for that is the faster way. Where few keys have a deadline, and only those
- * may go, the run is of the expiry index. */
+/* evict.c -- see evict.h. Of each run of keys at most the coldest SAMPLES-th part goes. Memory is
+ * looked at while it has most of the state, for that is the faster way. Where few keys have a
+ * deadline, and only those may go, the run is of the expiry index.
+ *
+ * A run of the store is no fair sample: it may be of one database, hash tag or deadline. So keys
+ * also stay that are in the warmer part of all (access_warmth_at_rank). */
 
 #include "keyspace/evict.h"
 
@@ -11,13 +13,18 @@
 #include "keyspace/object_rows.h"
 
 #define SAMPLES 2 /* keys looked at for each that goes: by hundreds as good as 5 one by one */
+#define SAMPLE_MIN 8   /* keys, however large they are */
 #define ROWS_MAX 4096  /* of one look: some milliseconds */
+#define ROW_BYTES 1024 /* a larger row counts as several */
 #define KEYS_SHARE 16  /* at least one row of so many in memory is a key's, or the walk is better */
 #define NAMES_MAX ((size_t)256 << 10) /* bytes; a longer name goes alone */
 #define FEW_DEADLINES 8 /* one key of so many: the index is the shorter way */
+/* Hashes with deadlines of fields. More could hide all keys from a look at the index's front. */
+#define TIMED_MAX (ROWS_MAX / 4)
 
 struct candidate {
-    uint64_t coldness, stamp, size_bytes;
+    uint64_t warmth; /* the lowest goes first */
+    uint64_t stamp, size_bytes;
     uint32_t db, name_size;
     size_t name_at; /* in names */
 };
@@ -28,10 +35,11 @@ struct evictor {
     struct buf names; /* of the candidates */
     struct buf chosen;
     struct candidate *candidates; /* ROWS_MAX */
-    uint32_t count;
+    uint32_t count, count_min;
     uint64_t seen_bytes;
     uint32_t rows_left; /* of this choice's walks */
     struct evict_need need;
+    bool is_from_front; /* of the index: the soonest keys, not a sample */
     uint32_t lacking;   /* rows that this choice has told of, and has not got */
     uint32_t told_rows; /* of the index, that the choice before has come over so */
 };
@@ -54,37 +62,40 @@ void evictor_free(struct evictor *e)
     free(e);
 }
 
-static void count_keys(const struct keyspace *k, uint64_t *keys, uint64_t *with_deadline)
+struct totals {
+    uint64_t keys, with_deadline, timed;
+};
+
+static struct totals totals_of(const struct keyspace *k)
 {
-    *keys = *with_deadline = 0;
+    struct totals all = {0};
     for (uint32_t db = 0; db < keyspace_database_count(k); db++) {
-        *keys += keyspace_size(k, db);
-        *with_deadline += keyspace_expires(k, db);
+        all.keys += keyspace_size(k, db);
+        all.with_deadline += keyspace_expires(k, db);
+        all.timed += keyspace_timed(k, db);
     }
+    return all;
+}
+
+static uint64_t allowed_count(const struct keyspace *k, bool needs_deadline)
+{
+    const struct totals all = totals_of(k);
+    return needs_deadline ? all.with_deadline : all.keys;
 }
 
 bool evict_can(const struct keyspace *k, bool needs_deadline)
 {
-    uint64_t keys, with_deadline;
-    count_keys(k, &keys, &with_deadline);
-    return (needs_deadline ? with_deadline : keys) > 0;
+    return allowed_count(k, needs_deadline) > 0;
 }
 
 /* --- the look --------------------------------------------------------------------------------- */
 
-static uint64_t coldness_of(struct keyspace *k, enum evict_order order, struct bytes meta_row_key)
+/* The index leads to it before its own deadline. */
+static bool has_earlier_field(const struct meta *m)
 {
-    const uint64_t key = meta_key_access(meta_row_key), now_s = k->now / 1000;
-    switch (order) {
-    case EVICT_UNUSED:
-        return access_idle_s(k->access, key, now_s);
-    case EVICT_RARE:
-        return UINT8_MAX - access_frequency(k->access, key, now_s);
-    case EVICT_ANY:
-    case EVICT_SOONEST:
-        break;
-    }
-    return 0;
+    const bool is_timed = m->type == TYPE_HASH && m->fields.size > 0;
+    const uint64_t earliest = is_timed ? get_le64(m->fields.data) : 0;
+    return earliest != 0 && earliest < m->deadline;
 }
 
 static void note(struct evictor *e, struct keyspace *k, struct evict_rule rule, struct bytes key,
@@ -96,7 +107,9 @@ static void note(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
         return; /* what is due leaves by itself */
     const struct bytes name = bytes_from(key, META_KEY_NAME);
     e->candidates[e->count++] = (struct candidate){
-        .coldness = coldness_of(k, rule.order, key),
+        .warmth = rule.order == EVICT_UNUSED
+                      ? access_warmth(k->access, meta_key_access(key), k->now / 1000)
+                      : m.deadline,
         .stamp = m.stamp,
         .size_bytes = m.size_bytes,
         .db = meta_key_db(key),
@@ -104,7 +117,14 @@ static void note(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
         .name_at = e->names.size,
     };
     buf_append_bytes(&e->names, name);
-    e->seen_bytes += m.size_bytes;
+    if (!e->is_from_front || !has_earlier_field(&m))
+        e->seen_bytes += m.size_bytes;
+}
+
+static bool has_enough(const struct evictor *e, uint64_t bytes)
+{
+    return e->count == ROWS_MAX ||
+           (e->seen_bytes >= bytes && e->count + e->lacking >= e->count_min);
 }
 
 /* false: memory has too few keys to choose from. */
@@ -116,7 +136,7 @@ static bool look_in_memory(struct evictor *e, struct keyspace *k, struct evict_r
     uint32_t selected;
     bool is_there = true;
     cache_sample_open(k->cache, &sample, e->bucket);
-    for (uint32_t rows = 0; e->count < ROWS_MAX && e->seen_bytes < bytes; rows++) {
+    for (uint32_t rows = 0; !has_enough(e, bytes); rows++) {
         is_there = cache_sample_next(k->cache, &sample, &key, &value);
         if (!is_there || (rows >= ROWS_MAX && e->count < rows / KEYS_SHARE))
             break;
@@ -125,7 +145,7 @@ static bool look_in_memory(struct evictor *e, struct keyspace *k, struct evict_r
             note(e, k, rule, key, value);
     }
     e->bucket = sample.bucket;
-    return e->count == ROWS_MAX || e->seen_bytes >= bytes;
+    return has_enough(e, bytes);
 }
 
 static void forget_candidates(struct evictor *e)
@@ -147,15 +167,13 @@ static bool is_left_to_readers(struct evictor *e, struct keyspace *k, struct byt
 static void follow_index(struct evictor *e, struct keyspace *k, struct evict_rule rule,
                          struct bytes row)
 {
-    uint64_t keys, with_deadline;
     struct bytes value;
     buf_reset(&k->scratch);
     buf_append_u8(&k->scratch, 'K');
     buf_append_bytes(&k->scratch, bytes_from(row, EXPIRY_KEY_DB));
     const struct bytes key = buf_bytes(&k->scratch);
     if (is_left_to_readers(e, k, key)) {
-        count_keys(k, &keys, &with_deadline);
-        e->seen_bytes += keyspace_used_bytes(k) / keys;
+        e->seen_bytes += keyspace_used_bytes(k) / totals_of(k).keys;
         e->lacking++;
     } else if (cache_get(k->cache, key, &value)) {
         note(e, k, rule, key, value);
@@ -164,7 +182,7 @@ static void follow_index(struct evictor *e, struct keyspace *k, struct evict_rul
 
 static bool wants_more(const struct evictor *e, uint64_t bytes)
 {
-    return e->rows_left > 0 && e->seen_bytes < bytes &&
+    return e->rows_left > 0 && !has_enough(e, bytes) &&
            (e->lacking == 0 || e->lacking < e->need.lacking_max);
 }
 
@@ -194,6 +212,8 @@ static bool look(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
         is_there = cache_cursor_next(&cursor, &key, &value);
         if (!is_there)
             break;
+        if (!e->need.is_urgent)
+            e->rows_left -= MIN(e->rows_left - 1, (uint32_t)(value.size / ROW_BYTES));
         const bool is_index = bytes_data(key)[0] == 'X';
         buf_set(&e->place, key);
         buf_append_u8(&e->place, 0); /* the first key behind it */
@@ -222,14 +242,14 @@ static void look_round(struct evictor *e, struct keyspace *k, struct evict_rule 
     const struct bytes start = bytes_of(&first, 1), end = bytes_of(&behind, 1);
     const uint32_t rows_max = e->told_rows > 0 ? e->told_rows : ROWS_MAX;
     struct buf began = {0};
-    if (rule.order != EVICT_SOONEST && bytes_has_prefix(buf_bytes(&e->place), start))
+    if (!e->is_from_front && bytes_has_prefix(buf_bytes(&e->place), start))
         buf_append_bytes(&began, buf_bytes(&e->place));
     else
         buf_append_bytes(&began, table == 'X' ? front_key(k, FRONT_DEADLINES) : start);
     e->rows_left = rows_max;
     if (look(e, k, rule, bytes, buf_bytes(&began), end)) {
         buf_reset(&e->place);
-        if (rule.order != EVICT_SOONEST)
+        if (!e->is_from_front)
             look(e, k, rule, bytes, start, buf_bytes(&began));
     }
     e->told_rows = 0;
@@ -247,8 +267,8 @@ static void look_round(struct evictor *e, struct keyspace *k, struct evict_rule 
 static int compare_candidates(const void *a, const void *b)
 {
     const struct candidate *x = a, *y = b;
-    if (x->coldness != y->coldness)
-        return x->coldness > y->coldness ? -1 : 1;
+    if (x->warmth != y->warmth)
+        return x->warmth < y->warmth ? -1 : 1;
     return (x->stamp > y->stamp) - (x->stamp < y->stamp);
 }
 
@@ -260,28 +280,49 @@ static void append_name(struct buf *to, const struct candidate *c, struct bytes 
     buf_append_bytes(to, name);
 }
 
-uint64_t evictor_choose(struct evictor *e, struct keyspace *k, struct evict_rule rule,
-                        struct evict_need need, struct bytes *names)
+/* Of the sorted candidates. Where they are all keys, none is colder elsewhere. */
+static void spare_the_warm(struct evictor *e, struct keyspace *k, struct evict_rule rule)
 {
-    uint64_t keys, with_deadline, bytes = need.bytes, chosen = 0;
-    count_keys(k, &keys, &with_deadline);
-    const bool by_index = rule.order == EVICT_SOONEST ||
-                          (rule.needs_deadline && with_deadline < keys / FEW_DEADLINES);
-    const bool samples = rule.order == EVICT_UNUSED || rule.order == EVICT_RARE;
-    const uint64_t wanted = samples ? bytes * SAMPLES : bytes;
+    const uint64_t allowed = allowed_count(k, rule.needs_deadline);
+    if (e->count >= allowed)
+        return;
+    e->count = (e->count + SAMPLES - 1) / SAMPLES;
+    if (rule.order != EVICT_UNUSED || e->need.is_urgent)
+        return;
+    const uint32_t bound = access_warmth_at_rank(k->access, allowed / SAMPLES, k->now / 1000);
+    while (e->count > 0 && e->candidates[e->count - 1].warmth > bound)
+        e->count--;
+}
+
+/* In the order in which they go. */
+static void find_candidates(struct evictor *e, struct keyspace *k, struct evict_rule rule)
+{
+    const struct totals all = totals_of(k);
+    e->is_from_front = rule.order == EVICT_SOONEST && all.timed <= TIMED_MAX;
+    const bool is_index_short = all.with_deadline + all.timed < all.keys / FEW_DEADLINES;
+    const bool by_index = e->is_from_front || (rule.needs_deadline && is_index_short);
+    const bool samples = rule.order != EVICT_ANY && !e->is_from_front;
+    const uint64_t wanted = samples ? e->need.bytes * SAMPLES : e->need.bytes;
+    e->count_min = samples ? SAMPLE_MIN : 0;
     forget_candidates(e);
-    e->need = need;
-    e->rows_left = ROWS_MAX;
     if (by_index || !look_in_memory(e, k, rule, wanted)) {
         forget_candidates(e);
         look_round(e, k, rule, wanted, by_index ? 'X' : 'K');
     }
-    if (samples && e->rows_left == 0) /* the look ended early: the warmer part stays still */
-        bytes = MIN(bytes, e->seen_bytes / SAMPLES);
-    if (samples)
+    if (rule.order != EVICT_ANY)
         qsort(e->candidates, e->count, sizeof(*e->candidates), compare_candidates);
+    if (samples)
+        spare_the_warm(e, k, rule);
+}
+
+uint64_t evictor_choose(struct evictor *e, struct keyspace *k, struct evict_rule rule,
+                        struct evict_need need, struct bytes *names)
+{
+    uint64_t chosen = 0;
+    e->need = need;
+    find_candidates(e, k, rule);
     buf_reset(&e->chosen);
-    for (uint32_t i = 0; i < e->count && chosen < bytes; i++) {
+    for (uint32_t i = 0; i < e->count && chosen < need.bytes; i++) {
         const struct candidate *c = &e->candidates[i];
         if (e->chosen.size > 0 && e->chosen.size + c->name_size > NAMES_MAX)
             break;

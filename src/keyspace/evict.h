@@ -9,8 +9,7 @@
 #include "keyspace/keyspace.h"
 
 enum evict_order {
-    EVICT_UNUSED, /* that were not used for longest */
-    EVICT_RARE,   /* that are used least */
+    EVICT_UNUSED, /* not used for longest, or least often: whichever access.h keeps */
     EVICT_ANY,
     EVICT_SOONEST, /* whose deadline comes next; only those that have one */
 };
@@ -35,11 +34,12 @@ struct evict_need {
     uint64_t bytes;
     const struct missing_rows *missing; /* NULL: none is told */
     uint64_t lacking_max;
+    bool is_urgent; /* writes will soon be refused: warm keys may go, and a look may take long */
 };
 
 /* Keys that hold about so many bytes, as *names for evict_read_name(), borrowed until the next
- * call; returns how many they hold: less when a look at some thousand keys found no more, 0 when
- * there is none. Between two requests. */
+ * call; returns how many they hold: less when a look at some thousand keys found no more that
+ * are cold, even 0. Between two requests. */
 uint64_t evictor_choose(struct evictor *e, struct keyspace *k, struct evict_rule rule,
                         struct evict_need need, struct bytes *names);
 

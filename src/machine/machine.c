@@ -435,9 +435,9 @@ bool machine_active_expire(struct machine *m)
 static struct evict_rule rule_of(const struct settings *settings)
 {
     static const enum evict_order orders[] = {
-        [POLICY_VOLATILE_LRU] = EVICT_UNUSED, [POLICY_VOLATILE_LFU] = EVICT_RARE,
+        [POLICY_VOLATILE_LRU] = EVICT_UNUSED, [POLICY_VOLATILE_LFU] = EVICT_UNUSED,
         [POLICY_VOLATILE_RANDOM] = EVICT_ANY, [POLICY_VOLATILE_TTL] = EVICT_SOONEST,
-        [POLICY_ALLKEYS_LRU] = EVICT_UNUSED,  [POLICY_ALLKEYS_LFU] = EVICT_RARE,
+        [POLICY_ALLKEYS_LRU] = EVICT_UNUSED,  [POLICY_ALLKEYS_LFU] = EVICT_UNUSED,
         [POLICY_ALLKEYS_RANDOM] = EVICT_ANY,  [POLICY_NOEVICTION] = EVICT_ANY,
     };
     return (struct evict_rule){orders[settings->maxmemory_policy], settings_evict_timed(settings)};

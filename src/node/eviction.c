@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "base/panic.h"
+#include "command/settings.h"
 #include "keyspace/evict.h"
 #include "raft/types.h"
 
@@ -22,6 +23,7 @@
 #define FETCHED_ROWS 128 /* for one choice: the other nodes wait for them in apply, some 5 ms */
 #define GAIN_PER_ROW ((uint64_t)16 << 10) /* one more for so many bytes that writes have gained */
 #define HOLDING_ROWS (2 * FETCHED_ROWS)   /* from so many on apply waits */
+#define URGENT_GAIN (EVICTION_LAG_MAX / 4)
 
 /* Bytes to be chosen now; 0: none. */
 static uint64_t excess(const struct shard *s, const struct eviction *wanted)
@@ -55,10 +57,11 @@ static uint64_t choose(struct shard *s, struct evict_rule rule, uint64_t bytes, 
     const uint64_t used = keyspace_used_bytes(s->keyspace);
     const struct missing_rows missing = {fetch_key, s};
     f->used_min = MIN(f->used_min, used);
-    const uint64_t rows = FETCHED_ROWS + (used - f->used_min) / GAIN_PER_ROW;
+    const uint64_t gain = used - f->used_min, rows = FETCHED_ROWS + gain / GAIN_PER_ROW;
     f->holds_apply = rows >= HOLDING_ROWS;
     f->quick_rows = 0;
-    const struct evict_need need = {bytes, fetch_may_begin(s) ? &missing : NULL, rows};
+    const struct evict_need need = {bytes, fetch_may_begin(s) ? &missing : NULL, rows,
+                                    gain >= URGENT_GAIN};
     return evictor_choose(s->evictor, s->keyspace, rule, need, names);
 }
 
@@ -86,7 +89,8 @@ void eviction_turn(struct shard *s)
         take_settings(s, &wanted);
     s->eviction_at_us = NEVER;
     const uint64_t bytes = wanted.is_on && s->role == RAFT_LEADER ? excess(s, &wanted) : 0;
-    if (bytes == 0 || s->eviction_fetch.jobs > 0)
+    if (bytes == 0 || s->eviction_fetch.jobs > 0 ||
+        !evict_can(s->keyspace, wanted.rule.needs_deadline))
         return;
     if (wanted.rule.order == EVICT_SOONEST && s->evicting_bytes > 0)
         return; /* those that were chosen are the soonest still */

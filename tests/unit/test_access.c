@@ -46,8 +46,12 @@ static void a_larger_memory_forgets_nothing_of_many_keys(void **state)
         access_note(a, i, 1000 + i % 7);
     for (uint64_t i = 0; i < KEYS; i++)
         assert_int_equal(access_idle_s(a, i, 2000), 1000 - i % 7);
-    access_resize(a, 0, 3000); /* it begins anew */
-    assert_int_equal(access_idle_s(a, 1, 3005), 5);
+    access_resize(a, 0, 2000); /* the warmest stay, */
+    access_resize(a, ACCESS_KEYS_MAX, 2000);
+    for (uint64_t i = 0; i < KEYS; i++) {
+        assert_true(access_idle_s(a, i, 2000) <= 1000 - i % 7); /* and none seems older */
+        assert_true(i % 7 != 6 || access_warmth(a, i, 2000) == 1006);
+    }
     access_free(a);
 }
 
@@ -97,6 +101,71 @@ static void frequencies_rise_as_rarely_as_in_redis(void **state)
     access_free(a);
 }
 
+/* A read has the next minute already, an entry still this one. */
+static void a_frequency_survives_clocks_that_differ(void **state)
+{
+    (void)state;
+    struct access *a = access_new();
+    access_keep(a, ACCESS_FREQUENCY, 5999);
+    access_set_frequency(a, 1, 100, 6000);
+    for (uint64_t i = 0; i < 20; i++)
+        access_note(a, 1, 5999 + i % 2);
+    assert_in_range(access_frequency(a, 1, 5999), 100, 101);
+    access_free(a);
+}
+
+static void a_use_by_a_wrong_clock_keeps_no_key_warm(void **state)
+{
+    (void)state;
+    struct access *a = access_new();
+    access_note(a, 1, 9000000);
+    access_note(a, 2, 1000);
+    access_note(a, 3, 2002);
+    assert_true(access_warmth(a, 1, 2000) < access_warmth(a, 2, 2000));
+    assert_true(access_warmth(a, 2, 2000) < access_warmth(a, 3, 2000));
+    access_free(a);
+}
+
+static void a_key_that_was_forgotten_is_colder_than_one_that_has_decayed(void **state)
+{
+    (void)state;
+    struct access *a = access_new();
+    access_keep(a, ACCESS_FREQUENCY, 600);
+    access_set_frequency(a, 1, 3, 600);
+    assert_true(access_warmth(a, 2, 600) < access_warmth(a, 1, 600));
+    access_free(a);
+}
+
+static void factor_and_decay_can_be_set(void **state)
+{
+    (void)state;
+    struct access *a = access_new();
+    access_keep(a, ACCESS_FREQUENCY, 0);
+    access_set_lfu(a, (struct lfu_rule){.log_factor = 0, .decay_minutes = 0});
+    for (int i = 0; i < 100; i++)
+        access_note(a, 1, 0);
+    assert_int_equal(access_frequency(a, 1, 3600), 104);
+    access_set_lfu(a, (struct lfu_rule){.log_factor = INT32_MAX, .decay_minutes = 15});
+    access_note(a, 1, 0);
+    assert_int_equal(access_frequency(a, 1, 3600), 100);
+    access_free(a);
+}
+
+static void a_rank_is_estimated_unless_it_is_too_small(void **state)
+{
+    (void)state;
+    struct access *a = access_new();
+    struct prng p;
+    prng_seed(&p, 3);
+    for (uint64_t now_s = 1; now_s <= 40000; now_s++)
+        access_note(a, prng_next(&p), now_s);
+    for (int i = 0; i < 20; i++)
+        assert_in_range(access_warmth_at_rank(a, 10000, 40000), 26000, 34000);
+    assert_int_equal(access_warmth_at_rank(a, 100000, 40000), 0);
+    assert_int_equal(access_warmth_at_rank(a, 10, 40000), UINT32_MAX);
+    access_free(a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -104,6 +173,11 @@ int main(void)
         cmocka_unit_test(a_larger_memory_forgets_nothing_of_many_keys),
         cmocka_unit_test(a_key_that_comes_again_is_new),
         cmocka_unit_test(frequencies_rise_as_rarely_as_in_redis),
+        cmocka_unit_test(a_frequency_survives_clocks_that_differ),
+        cmocka_unit_test(a_use_by_a_wrong_clock_keeps_no_key_warm),
+        cmocka_unit_test(a_key_that_was_forgotten_is_colder_than_one_that_has_decayed),
+        cmocka_unit_test(factor_and_decay_can_be_set),
+        cmocka_unit_test(a_rank_is_estimated_unless_it_is_too_small),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

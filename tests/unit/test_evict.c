@@ -134,7 +134,7 @@ static void only_what_has_a_deadline_goes_and_the_soonest_first(void **state)
 static void all_keys_of_all_databases_come_in_turn(void **state)
 {
     (void)state;
-    const enum evict_order orders[] = {EVICT_ANY, EVICT_RARE, EVICT_UNUSED};
+    const enum evict_order orders[] = {EVICT_ANY, EVICT_UNUSED};
     for (size_t i = 0; i < 2 * ARRAY_COUNT(orders); i++) {
         struct world w;
         fill(&w, cache_sizes[i % 2], KEYS);
@@ -186,6 +186,98 @@ static void a_key_that_was_written_since_it_was_chosen_stays(void **state)
     world_clear(&w);
 }
 
+static void evict_down_to(struct world *w, struct evict_rule rule, uint64_t keys)
+{
+    struct evictor *e = evictor_new();
+    for (int round = 0; keyspace_size(w->k, 0) + keyspace_size(w->k, 1) > keys; round++) {
+        assert_true(round < KEYS);
+        evict(w, e, rule, 1000);
+    }
+    evictor_free(e);
+}
+
+/* The walk meets its keys in one run. */
+static void a_database_in_use_stays_unless_it_is_urgent(void **state)
+{
+    (void)state;
+    const struct evict_rule rule = {EVICT_UNUSED, false};
+    struct world w;
+    struct bytes names;
+    fill(&w, NO_CACHE, KEYS);
+    world_begin(&w, 2000 * 1000);
+    keyspace_swap(w.k, 0, 1);
+    for (int key = 0; key < 200; key++)
+        set(&w, 0, key, 0);
+    world_end(&w);
+    evict_down_to(&w, rule, KEYS * 2 / 5);
+    assert_int_equal(keyspace_size(w.k, 0), 200);
+    struct evictor *e = evictor_new();
+    const struct evict_need need = {.bytes = 1000, .is_urgent = true};
+    for (int round = 0; round < 100; round++)
+        assert_true(evictor_choose(e, w.k, rule, need, &names) > 0);
+    evictor_free(e);
+    world_clear(&w);
+}
+
+static void a_large_key_in_use_stays_among_small_ones(void **state)
+{
+    (void)state;
+    static const char value[100000];
+    for (size_t i = 0; i < ARRAY_COUNT(cache_sizes); i++) {
+        struct world w;
+        fill(&w, cache_sizes[i], 500);
+        world_begin(&w, 2000 * 1000);
+        for (int key = 0; key < 4; key++) {
+            char text[32];
+            struct object o;
+            object_open(w.k, 0, name_of(key, text), &o);
+            object_set_string(&o, bytes_of(value, sizeof(value)));
+            object_save(&o);
+            object_close(&o);
+        }
+        world_end(&w);
+        evict_down_to(&w, (struct evict_rule){EVICT_UNUSED, false}, 50);
+        assert_true(keyspace_used_bytes(w.k) > 4 * sizeof(value));
+        world_clear(&w);
+    }
+}
+
+/* In database 1; their field is due before all keys of fill(). */
+static void add_timed_hashes(struct world *w, int count, uint64_t deadline)
+{
+    world_begin(w, 0);
+    for (int key = 0; key < count; key++) {
+        char text[32];
+        struct object o;
+        object_open(w->k, 1, name_of(key, text), &o);
+        object_create(&o, TYPE_HASH, ENCODING_LISTPACK);
+        object_put(&o, SPACE_FIELD, BYTES("f"), BYTES("v"));
+        object_set_field_deadline(&o, BYTES("f"), 5000000);
+        object_set_deadline(&o, deadline);
+        object_save(&o);
+        object_close(&o);
+    }
+    world_end(w);
+}
+
+static void deadlines_of_fields_neither_hide_the_soonest_keys_nor_count(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 2 * ARRAY_COUNT(cache_sizes); i++) {
+        const int hashes = i / 2 == 0 ? 5000 : 50;
+        struct world w;
+        fill(&w, cache_sizes[i % 2], KEYS);
+        add_timed_hashes(&w, hashes, i / 2 == 0 ? 0 : 99000000);
+        evict_down_to(&w, (struct evict_rule){EVICT_SOONEST, true}, (uint64_t)hashes + KEYS - 200);
+        assert_int_equal(keyspace_size(w.k, 1), hashes);
+        world_begin(&w, 0);
+        assert_false(is_there(&w, 0, 0));
+        assert_true(is_there(&w, 0, KEYS - 10));
+        world_end(&w);
+        world_clear(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +285,9 @@ int main(void)
         cmocka_unit_test(only_what_has_a_deadline_goes_and_the_soonest_first),
         cmocka_unit_test(all_keys_of_all_databases_come_in_turn),
         cmocka_unit_test(a_key_that_was_written_since_it_was_chosen_stays),
+        cmocka_unit_test(a_database_in_use_stays_unless_it_is_urgent),
+        cmocka_unit_test(a_large_key_in_use_stays_among_small_ones),
+        cmocka_unit_test(deadlines_of_fields_neither_hide_the_soonest_keys_nor_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
