@@ -145,6 +145,7 @@ void keyspace_close(struct keyspace *k)
     }
     key_sizes_clear(k);
     access_free(k->access);
+    free(k->read_keys);
     free(k);
 }
 
@@ -321,6 +322,20 @@ void keyspace_note_use(struct keyspace *k, enum access_kept kept, bool counts)
 {
     access_keep(k->access, kept, k->now / 1000);
     k->notes_use = counts;
+}
+
+struct access *keyspace_access(struct keyspace *k)
+{
+    return k->access;
+}
+
+struct read_keys *keyspace_list_reads(struct keyspace *k, bool lists)
+{
+    if (lists != (k->read_keys != NULL)) {
+        free(k->read_keys);
+        k->read_keys = lists ? xcalloc(1, sizeof(*k->read_keys)) : NULL;
+    }
+    return k->read_keys;
 }
 
 void keyspace_remember_uses(struct keyspace *k, uint64_t keys)

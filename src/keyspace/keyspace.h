@@ -99,6 +99,10 @@ void keyspace_set_touched(struct keyspace *k, uint64_t touched);
 /* Whether what is opened from now on counts as used, and what is kept of that on this node alone:
  * for OBJECT IDLETIME and FREQ (access.h). */
 void keyspace_note_use(struct keyspace *k, enum access_kept kept, bool counts);
+struct access *keyspace_access(struct keyspace *k);
+/* Whether the keys that reads use are listed from now on (read_keys.h). Returns the list, which the
+ * caller empties, or NULL. */
+struct read_keys *keyspace_list_reads(struct keyspace *k, bool lists);
 /* Of about so many keys (access_resize()). */
 void keyspace_remember_uses(struct keyspace *k, uint64_t keys);
 

@@ -12,6 +12,7 @@
 #include "keyspace/key_sizes.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/meta.h"
+#include "keyspace/read_keys.h"
 
 struct database {
     uint32_t number;
@@ -62,6 +63,7 @@ struct keyspace {
     uint64_t touched; /* see keyspace_touch() */
     uint32_t join_walks; /* that are open (object_join.c) */
     struct access *access;
+    struct read_keys *read_keys; /* NULL: they are not listed */
     bool notes_use, counts_lookups;
     struct key_lookups lookups;
     bool writes_short_rows, deletes_spans;

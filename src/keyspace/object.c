@@ -38,7 +38,10 @@ static uint64_t now_s(const struct object *o)
 
 static void note_use(const struct object *o)
 {
-    access_note(o->keyspace->access, access_key(o), now_s(o));
+    const struct keyspace *k = o->keyspace;
+    access_note(k->access, access_key(o), now_s(o));
+    if (k->read_keys != NULL && k->is_reading)
+        read_keys_add(k->read_keys, access_key(o));
 }
 
 static struct database *database_of(const struct object *o)

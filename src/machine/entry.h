@@ -126,7 +126,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 /* What all members can do, agreed upon in CONFIG entries (ARCHITECTURE §5 rule 7): whatever an
  * older build would do otherwise, or not at all, is done from a higher level on. */
 #define FEATURE_LEVEL_FIRST 1
-#define FEATURE_LEVEL_MAX 16 /* of this build; docs/FEATURE-LEVELS.md lists what each brought */
+#define FEATURE_LEVEL_MAX 17 /* of this build; docs/FEATURE-LEVELS.md lists what each brought */
 #define FEATURE_LEVEL_WAITERS_ASKED 2
 #define FEATURE_LEVEL_SHORT_ROWS 3
 #define FEATURE_LEVEL_LIBRARIES_SHOWN 4 /* pairs() of a script goes over string, redis ... */
@@ -153,6 +153,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_LIBRARIES_KEPT 15 /* a top level is counted apart: script_lua_kept.c */
 #define FEATURE_LEVEL_INSERT_PRICED 15 /* table.insert() before index 1 */
 #define FEATURE_LEVEL_PORTS_TOLD 16 /* RELAYED_PORTS */
+#define FEATURE_LEVEL_USES_TOLD 17 /* RELAYED_USES */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 
 /* In the payload of a CONFIG entry, of any format: also one that this build cannot read further.

@@ -106,6 +106,7 @@ struct config {
     bool read_lease;
     int64_t quorum_wait_ms;
     /* storage */
+    int64_t lfu_log_factor, lfu_decay_time;
     int64_t cache_size, flush_log_bytes, flush_interval, disk_reserve, log_keep;
     bool disable_thp; /* small pages */
     /* the rest */

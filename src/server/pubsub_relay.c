@@ -5,7 +5,7 @@
  *   COUNT    type:1 kind:1 count:4 name_size:4 name      of the sender's own subscribers, absolute
  *   ASK      type:1                                      tell me all your counts
  *
- * Beside them travels what client_ask.c and http_book.c say.
+ * Beside them travels what client_ask.c, http_book.c and uses.c say.
  * Any bytes are survived: what makes no sense ends the reading of its frame. */
 
 #include "base/log.h"
@@ -13,6 +13,7 @@
 #include "server/http_book.h"
 #include "server/relayed.h"
 #include "server/server.h"
+#include "server/uses.h"
 
 /* --- out -------------------------------------------------------------------------------------- */
 
@@ -141,6 +142,7 @@ static void read_bytes(struct server *s, uint64_t node, struct bytes bytes)
         case RELAYED_CLIENT_ANSWER: is_good = client_answered(s, &r); break;
         case RELAYED_HTTP: is_good = http_book_told(s, node, &r); break;
         case RELAYED_PORTS: is_good = http_book_ports_told(s, node, &r); break;
+        case RELAYED_USES: is_good = uses_told(s, &r); break;
         default: is_good = false;
         }
     }

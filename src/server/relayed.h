@@ -12,6 +12,7 @@ enum relayed_type {
     RELAYED_CLIENT_ANSWER,
     RELAYED_HTTP,
     RELAYED_PORTS,
+    RELAYED_USES,
 };
 
 #endif

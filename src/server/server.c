@@ -28,6 +28,7 @@
 #include "server/pending.h"
 #include "server/refusal.h"
 #include "server/tls_reload.h"
+#include "server/uses.h"
 
 #define CRON_US 100000
 #define SIZES_PER_CRON 5000 /* rows: some milliseconds */
@@ -327,6 +328,7 @@ static void cron(struct server *s)
     server_note_latency(s, LATENCY_CONSENSUS_LOOP, took.turn_us);
     if (s->shard != NULL) {
         note_shard_latencies(s);
+        uses_cron(s);
         keyspace_count_sizes(shard_keyspace(s->shard), SIZES_PER_CRON);
     }
     pubsub_cron(s);

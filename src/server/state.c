@@ -58,6 +58,10 @@ void server_settings_changed(struct server *s)
     log_set_level(config_log_level(config));
     if (s->node != NULL)
         node_settings_changed(s->node);
+    if (s->shard != NULL)
+        access_set_lfu(keyspace_access(shard_keyspace(s->shard)),
+                       (struct lfu_rule){(uint32_t)config->lfu_log_factor,
+                                         (uint32_t)config->lfu_decay_time});
     if (s->io != NULL)
         io_threads_set(s->io, config->io_threads == 0 ? io_threads_default()
                                                       : (size_t)config->io_threads - 1);

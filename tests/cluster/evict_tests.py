@@ -49,4 +49,27 @@ def a_cache_evicts_alike_on_all_nodes() -> None:
         assert int(cluster.leader().info("stats")["evicted_keys"]) > 0
 
 
-TESTS = [a_cache_evicts_alike_on_all_nodes]
+def keys_that_are_read_on_a_follower_stay() -> None:
+    with Cluster(3, options=["--lfu-log-factor", "0", "--lfu-decay-time", "0"]) as cluster:
+        cluster.form()
+        leader, reader = cluster.leader(), cluster.followers()[0]
+        assert leader.call("CONFIG", "SET", "maxmemory", 4 * MAXMEMORY, "maxmemory-policy", "allkeys-lfu") == b"OK"
+
+        def write(prefix: str) -> list[str]:
+            names = ["%s:%d" % (prefix, i) for i in range(200)]
+            assert leader.call("MSET", *[word for name in names for word in (name, VALUE)]) == b"OK"
+            return names
+
+        def all_have_counted() -> bool:
+            reader.call("MGET", *hot)
+            return all(node.call("OBJECT", "FREQ", hot[-1]) >= 12 for node in cluster.nodes)
+
+        hot = write("hot")
+        wait_for("reads count on all nodes", all_have_counted)
+        for batch in range(60):
+            write("cold%d" % batch)
+        wait_for("within maxmemory", lambda: used(leader) <= 4 * MAXMEMORY)
+        assert leader.call("EXISTS", *hot) == len(hot)
+
+
+TESTS = [a_cache_evicts_alike_on_all_nodes, keys_that_are_read_on_a_follower_stay]

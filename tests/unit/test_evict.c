@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "keyspace/evict.h"
+#include "keyspace/read_keys.h"
 #include "keyspace_world.h"
 
 #define KEYS 3000
@@ -278,6 +279,26 @@ static void deadlines_of_fields_neither_hide_the_soonest_keys_nor_count(void **s
     }
 }
 
+static void reads_are_listed_once_and_up_to_a_bound_and_writes_are_not(void **state)
+{
+    (void)state;
+    struct world w;
+    fill(&w, CACHE_BYTES, READ_KEYS_MAX + 10);
+    const struct read_keys *read = keyspace_list_reads(w.k, true);
+    world_begin(&w, 0);
+    set(&w, 0, 1, 0);
+    world_end(&w);
+    keyspace_read_begin(w.k, 0);
+    assert_true(is_there(&w, 0, 2) && !is_there(&w, 0, -1));
+    assert_true(is_there(&w, 0, 2));
+    assert_int_equal(read->count, 1);
+    for (int key = 0; key < READ_KEYS_MAX + 10; key++)
+        assert_true(is_there(&w, 0, key));
+    assert_int_equal(read->count, READ_KEYS_MAX);
+    keyspace_read_end(w.k);
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -288,6 +309,7 @@ int main(void)
         cmocka_unit_test(a_database_in_use_stays_unless_it_is_urgent),
         cmocka_unit_test(a_large_key_in_use_stays_among_small_ones),
         cmocka_unit_test(deadlines_of_fields_neither_hide_the_soonest_keys_nor_count),
+        cmocka_unit_test(reads_are_listed_once_and_up_to_a_bound_and_writes_are_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
