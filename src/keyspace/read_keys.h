@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#define READ_KEYS_MAX 8192
+#define READ_KEYS_MAX 32768 /* about what a node reads in 100 ms at most */
 
 struct read_keys {
     uint32_t count; /* set to 0 to empty the list */
