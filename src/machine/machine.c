@@ -453,6 +453,7 @@ struct eviction machine_eviction(struct machine *m)
         .is_on = settings_evict(settings) && !m->follow.is_on,
         .is_old = has_policy && !settings->evicts,
         .maxmemory = settings->maxmemory,
+        .lag_max = EVICTION_LAG_MAX,
         .rule = rule_of(settings),
     };
 }

@@ -211,6 +211,7 @@ struct eviction {
     bool is_on;
     bool is_old; /* there is a policy, but it was set when it had no effect */
     uint64_t maxmemory;
+    uint64_t lag_max; /* bytes above maxmemory from which on writes are refused */
     struct evict_rule rule;
 };
 struct eviction machine_eviction(struct machine *m);

@@ -12,7 +12,6 @@
 
 #include "base/log.h"
 #include "base/panic.h"
-#include "command/settings.h"
 #include "keyspace/evict.h"
 #include "raft/types.h"
 
@@ -23,7 +22,7 @@
 #define FETCHED_ROWS 128 /* for one choice: the other nodes wait for them in apply, some 5 ms */
 #define GAIN_PER_ROW ((uint64_t)16 << 10) /* one more for so many bytes that writes have gained */
 #define HOLDING_ROWS (2 * FETCHED_ROWS)   /* from so many on apply waits */
-#define URGENT_GAIN (EVICTION_LAG_MAX / 4)
+#define URGENT_PART 4                     /* of the gain at which writes are refused */
 
 /* Bytes to be chosen now; 0: none. */
 static uint64_t excess(const struct shard *s, const struct eviction *wanted)
@@ -51,7 +50,8 @@ static void fetch_key(void *context, struct bytes key)
 }
 
 /* What is too much because maxmemory was lowered is no gain of writes. */
-static uint64_t choose(struct shard *s, struct evict_rule rule, uint64_t bytes, struct bytes *names)
+static uint64_t choose(struct shard *s, const struct eviction *wanted, uint64_t bytes,
+                       struct bytes *names)
 {
     struct eviction_fetch *f = &s->eviction_fetch;
     const uint64_t used = keyspace_used_bytes(s->keyspace);
@@ -61,8 +61,8 @@ static uint64_t choose(struct shard *s, struct evict_rule rule, uint64_t bytes, 
     f->holds_apply = rows >= HOLDING_ROWS;
     f->quick_rows = 0;
     const struct evict_need need = {bytes, fetch_may_begin(s) ? &missing : NULL, rows,
-                                    gain >= URGENT_GAIN};
-    return evictor_choose(s->evictor, s->keyspace, rule, need, names);
+                                    gain >= wanted->lag_max / URGENT_PART};
+    return evictor_choose(s->evictor, s->keyspace, wanted->rule, need, names);
 }
 
 bool eviction_holds_apply(const struct shard *s)
@@ -95,7 +95,7 @@ void eviction_turn(struct shard *s)
     if (wanted.rule.order == EVICT_SOONEST && s->evicting_bytes > 0)
         return; /* those that were chosen are the soonest still */
     struct bytes names;
-    const uint64_t chosen = choose(s, wanted.rule, bytes, &names);
+    const uint64_t chosen = choose(s, &wanted, bytes, &names);
     if (chosen > 0)
         propose(s, names, chosen);
     else if (s->eviction_fetch.jobs == 0)
