@@ -461,7 +461,8 @@ static void info_keyspace(struct server *s, struct buf *to)
     struct database_figures db;
     for (uint32_t i = 0; server_database(s, i, &db); i++)
         if (db.keys > 0) {
-            buf_printf(to, "db%u:keys=%llu,expires=%llu,avg_ttl=0", i, U(db.keys), U(db.expires));
+            buf_printf(to, "db%u:keys=%llu,expires=%llu,avg_ttl=%llu", i, U(db.keys), U(db.expires),
+                       U(db.mean_ttl_ms));
             if (db.timed > 0) /* of Redis 7.4 on */
                 buf_printf(to, ",subexpiry=%llu", U(db.timed));
             buf_printf(to, "\r\n");

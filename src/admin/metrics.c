@@ -229,6 +229,11 @@ static void metrics_keys(struct server *s, struct buf *to)
     for (uint32_t i = 0; server_database(s, i, &db); i++)
         if (db.keys > 0)
             buf_printf(to, "avow_db_keys_expiring{db=\"%u\"} %llu\n", i, U(db.expires));
+    family(to, "avow_db_mean_ttl_seconds", "gauge", "Mean time to live of those.");
+    for (uint32_t i = 0; server_database(s, i, &db); i++)
+        if (db.keys > 0)
+            buf_printf(to, "avow_db_mean_ttl_seconds{db=\"%u\"} %.3f\n", i,
+                       (double)db.mean_ttl_ms / 1e3);
     counter(to, "avow_expired_keys_total", s->stats.expired_keys, "Keys whose time was over.");
     counter(to, "avow_evicted_keys_total", s->stats.evicted_keys,
             "Keys deleted to stay within maxmemory.");

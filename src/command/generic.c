@@ -4,6 +4,7 @@
 #include "command/glob.h"
 #include "command/keyspec.h"
 #include "command/long_read.h"
+#include "command/rehearsal.h"
 #include "command/room.h"
 #include "command/scan.h"
 #include "command/settings.h"
@@ -311,13 +312,24 @@ static void clusterscan(struct exec *x)
     scan_reply(x, &s);
 }
 
+#define LEVEL_TAGS_ENTERED 17 /* feature level, for a draw in an entry */
+
 /* RANDOMKEY */
 static void randomkey(struct exec *x)
 {
     struct buf name = {0};
-    enum status found = keyspace_random_key(x->keyspace, x->db, x->chance, LONG_READ_ROWS, &name);
+    const bool is_read = keyspace_is_read_only(x->keyspace);
+    struct key_draw draw = {.chance = x->chance,
+                            .steps_max = LONG_READ_ROWS,
+                            .enters_tags = is_read || x->level >= LEVEL_TAGS_ENTERED};
+    if (is_read)
+        draw.slot = keyspace_random_slot(x->keyspace, x->db, x->chance);
+    if (x->rehearsal != NULL)
+        draw.slot = rehearsal_slot(x->rehearsal);
+    enum status found = keyspace_random_key(x->keyspace, x->db, draw, &name);
+    draw.steps_max = 0;
     if (found == STATUS_BUSY && !long_read_takes_keys(x, UINT64_MAX)) /* nearly all may be due */
-        found = keyspace_random_key(x->keyspace, x->db, x->chance, 0, &name);
+        found = keyspace_random_key(x->keyspace, x->db, draw, &name);
     if (found == STATUS_OK)
         reply_bulk(x, buf_bytes(&name));
     else

@@ -22,6 +22,7 @@ struct rehearsal {
     uint8_t hash_key[SIPHASH_KEY_SIZE];
     uint64_t seed, store_version, now_ms;
     struct buf rows; /* cache_record() */
+    struct slot_keys slot;
     uint32_t tag;
     uint32_t db, level, arg_count;
     struct bytes args[]; /* their bytes follow */
@@ -44,6 +45,11 @@ struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed, uint32_t ta
                             .level = x->level,
                             .arg_count = x->arg_count};
     memcpy(r->hash_key, keyspace_hash_key(x->keyspace), sizeof(r->hash_key));
+    if (x->arg_count == 1) { /* RANDOMKEY: all other walks have an argument */
+        struct prng chance;
+        prng_seed(&chance, seed);
+        r->slot = keyspace_random_slot(x->keyspace, x->db, &chance);
+    }
     uint8_t *to = (uint8_t *)&r->args[r->arg_count];
     for (uint32_t i = 0; i < x->arg_count; to += x->args[i++].size) {
         r->args[i] = bytes_of(to, x->args[i].size);
@@ -135,6 +141,11 @@ bool rehearsal_goes_on(const struct exec *x)
 uint64_t rehearsal_hand_over(const struct rehearsal *r, struct keyspace *to)
 {
     return cache_take_recorded(keyspace_cache(to), buf_bytes(&r->rows), r->store_version);
+}
+
+struct slot_keys rehearsal_slot(const struct rehearsal *r)
+{
+    return r->slot;
 }
 
 uint32_t rehearsal_tag(const struct rehearsal *r)

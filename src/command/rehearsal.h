@@ -28,6 +28,8 @@ void rehearsal_run(struct rehearsal *r, struct kv *state, bool (*is_wanted)(void
                    void *context);
 /* Before each such key; true where x is no rehearsal. */
 bool rehearsal_goes_on(const struct exec *x);
+/* For RANDOMKEY: the slot that it will draw, which the files alone do not tell. */
+struct slot_keys rehearsal_slot(const struct rehearsal *r);
 /* Behind the run, to the keyspace that it was made of: the rows that it has looked up, as far as
  * they still count. Returns how many were lacking there. */
 uint64_t rehearsal_hand_over(const struct rehearsal *r, struct keyspace *to);

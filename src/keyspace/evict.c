@@ -186,18 +186,6 @@ static bool wants_more(const struct evictor *e, uint64_t bytes)
            (e->lacking == 0 || e->lacking < e->need.lacking_max);
 }
 
-/* The next look goes on from here, in either table. */
-static void read_ahead(struct keyspace *k, const struct cache_cursor *cursor)
-{
-    struct queue_place place = {.direction = FORWARD};
-    if (k->queue_watch.tell == NULL || !cache_cursor_stored_key(cursor, &place.key))
-        return;
-    const uint8_t behind = (uint8_t)(bytes_data(place.key)[0] + 1);
-    place.lower = bytes_of(place.key.data, 1);
-    place.upper = bytes_of(&behind, 1);
-    k->queue_watch.tell(k->queue_watch.context, &place);
-}
-
 /* Walks [from, to); true: it came to the end. Else place is where the next look begins. */
 static bool look(struct evictor *e, struct keyspace *k, struct evict_rule rule, uint64_t bytes,
                  struct bytes from, struct bytes to)
@@ -229,7 +217,7 @@ static bool look(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
     if (is_paused) {
         buf_set(&e->place, cursor.place);
     }
-    read_ahead(k, &cursor);
+    keyspace_read_ahead(k, &cursor);
     cache_cursor_close(&cursor);
     return !is_there && !is_paused;
 }

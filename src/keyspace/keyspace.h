@@ -154,7 +154,12 @@ bool keyspace_sizes(const struct keyspace *k, uint32_t db, enum type type,
                     uint64_t keys[static KEY_SIZE_BINS]);
 /* false: an older build wrote the state, and only so many keys are counted yet. */
 bool keyspace_sizes_are_counted(const struct keyspace *k, uint64_t *counted);
-/* Goes on with that, between two entries: so many rows. */
+/* Of the slots from first to last, due keys included. false: they are not counted yet, likewise. */
+bool keyspace_slot_keys(const struct keyspace *k, uint32_t db, uint32_t first, uint32_t last,
+                        struct slot_keys *counts);
+/* In ms, of the keys that have one; 0: none has, or they are not counted yet. */
+uint64_t keyspace_mean_deadline(const struct keyspace *k, uint32_t db);
+/* Goes on counting, between two entries: so many rows. */
 void keyspace_count_sizes(struct keyspace *k, uint64_t rows);
 void keyspace_swap(struct keyspace *k, uint32_t a, uint32_t b);
 uint64_t keyspace_flush(struct keyspace *k, uint32_t db); /* buries it; returns its former size */
@@ -217,7 +222,6 @@ void keyspace_watch_queues(struct keyspace *k, struct queue_watch watch);
 
 /* pos = slot:14 | siphash:38, 52 bits: where the name stands in the order of keys and SCAN. */
 uint64_t keyspace_position(const struct keyspace *k, struct bytes name);
-#define KEYSPACE_SLOTS 16384
 #define KEYSPACE_SLOT_SHIFT 38 /* of a position: its slot */
 struct bytes keyspace_tag(struct bytes name); /* within its first braces; empty: it has none */
 uint32_t keyspace_slot(struct bytes name); /* CRC16 of the name or its {tag}, as Redis Cluster */
@@ -239,11 +243,22 @@ void key_cursor_set_steps(struct key_cursor *cursor, uint64_t steps_max);
 bool key_cursor_is_paused(const struct key_cursor *cursor, uint64_t *position);
 void key_cursor_close(struct key_cursor *cursor);
 
+/* The slot of a random key, by one number of chance. Its keys are 0 where that is not known. Nodes
+ * differ in that, so it is for reads alone. */
+struct slot_keys keyspace_random_slot(const struct keyspace *k, uint32_t db, struct prng *chance);
+
+struct key_draw {
+    struct prng *chance;
+    uint64_t steps_max;    /* of a reader, see key_cursor_set_steps(); 0: any number */
+    struct slot_keys slot; /* keyspace_random_slot(), or zeros */
+    bool enters_tags;      /* without a slot: a key with a {tag} is drawn again in its own */
+};
+
 /* A random key that is not due, appended to *name. Evenly drawn up to 1024 keys; above, nearly so
- * for names without a {tag}. STATUS_NOT_FOUND: there is none. STATUS_BUSY: a reader has found none
- * within steps_max (0: any number), see key_cursor_set_steps(). */
-enum status keyspace_random_key(struct keyspace *k, uint32_t db, struct prng *chance,
-                                uint64_t steps_max, struct buf *name);
+ * with a slot or for names without a {tag}. STATUS_NOT_FOUND: there is none. STATUS_BUSY: none was
+ * found within steps_max. */
+enum status keyspace_random_key(struct keyspace *k, uint32_t db, struct key_draw how,
+                                struct buf *name);
 
 /* --- system rows ------------------------------------------------------------------------------ */
 

@@ -98,6 +98,7 @@ struct keyspace {
 
 #define APPLIED_ROW "Sapplied"
 #define SIZES_ROW "Ssizes"
+#define SLOTS_ROW "Sslots"
 /* false: no such row was ever written. */
 bool keyspace_decode_applied(struct bytes row, struct applied *applied, struct counters *n);
 
@@ -129,6 +130,9 @@ void expire_note_deleted(struct keyspace *k, uint32_t selected, struct bytes nam
 struct bytes keyspace_row_key(struct keyspace *k, uint32_t db, struct bytes name);
 /* The same, by the internal number of its database. */
 struct bytes keyspace_row_key_in(struct keyspace *k, uint32_t number, struct bytes name);
+
+/* A walk of a whole table will go on from the cursor: readers fetch what follows. */
+void keyspace_read_ahead(struct keyspace *k, const struct cache_cursor *cursor);
 
 /* Buries what was reached by a number that nobody uses any more. rows: about how many. */
 void grave_bury_version(struct keyspace *k, uint64_t version, uint64_t rows);

@@ -10,7 +10,7 @@ libkeyspace_a_SOURCES = \
 	%D%/object_packed.c %D%/object_rows.c %D%/object_deadline.c \
 	%D%/object_fences.c %D%/object_span.h %D%/object_span.c \
 	%D%/verify.h %D%/verify_rows.h %D%/verify.c %D%/verify_object.c %D%/verify_fences.c \
-	%D%/read_keys.h %D%/key_sizes.h %D%/key_sizes.c %D%/front.h %D%/front.c %D%/expire.h %D%/expire.c %D%/evict.h %D%/evict.c %D%/graveyard.h %D%/graveyard.c \
+	%D%/read_keys.h %D%/slot_counts.h %D%/slot_counts.c %D%/key_sizes.h %D%/key_sizes.c %D%/front.h %D%/front.c %D%/expire.h %D%/expire.c %D%/evict.h %D%/evict.c %D%/graveyard.h %D%/graveyard.c \
 	%D%/grave_survey.h %D%/grave_survey.c
 
 KEYSPACE_TESTS = tests/unit/test_access tests/unit/test_table tests/unit/test_cut_order tests/unit/test_gaps tests/unit/test_cache tests/unit/test_deleted_rows tests/unit/test_keyspace tests/unit/test_object tests/unit/test_fences tests/unit/test_front tests/unit/test_key_sizes tests/unit/test_evict \

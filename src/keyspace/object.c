@@ -290,8 +290,13 @@ static void save_row(struct object *o)
 static void count_size(struct object *o, enum type type)
 {
     const uint64_t size = o->type == TYPE_STRING ? object_string_size(o) : o->count;
-    key_sizes_change(o->keyspace, row_key_of(o), key_size_class(o->old_type, o->old_count),
-                     key_size_class(type, size));
+    const struct key_delta delta = {
+        .from = key_size_class(o->old_type, o->old_count),
+        .to = key_size_class(type, size),
+        .added = (type != TYPE_NONE) - (o->old_type != TYPE_NONE),
+        .deadline_ms = (int64_t)((type != TYPE_NONE ? o->deadline : 0) - o->old_deadline),
+    };
+    key_sizes_change(o->keyspace, row_key_of(o), delta);
     o->old_type = (uint8_t)type;
     o->old_count = size;
 }

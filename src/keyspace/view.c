@@ -106,6 +106,7 @@ struct keyspace *view_stored(struct kv *snapshot, const uint8_t hash_key[SIPHASH
     CHECK(is_decoded);
     memcpy(k->hash_key, hash_key, sizeof(k->hash_key));
     k->now = k->applied.clock_ms;
+    k->sizes.is_counting = true; /* and has not begun: its writes count nothing */
     keyspace_read_begin(k, k->now);
     return k;
 }

@@ -151,22 +151,45 @@ static uint64_t walk_slot(struct server *s, uint64_t slot, uint64_t max, struct 
     while (count < max && key_cursor_next(&cursor, &name, &position, &type) &&
            position >> KEYSPACE_SLOT_SHIFT == slot) {
         count++;
-        if (names != NULL) {
-            buf_append_le32(names, (uint32_t)name.size);
-            buf_append_bytes(names, name);
-        }
+        buf_append_le32(names, (uint32_t)name.size);
+        buf_append_bytes(names, name);
     }
     key_cursor_close(&cursor);
     keyspace_look_end(k, has_begun);
     return count;
 }
 
+/* From slot first to last, in their order. By a walk while an older state is not counted yet. */
+static void count_slots(struct server *s, uint32_t first, uint32_t last, struct slot_keys *counts)
+{
+    for (uint32_t slot = first; slot <= last; slot++)
+        counts[slot - first] = (struct slot_keys){.slot = slot};
+    if (s->shard == NULL)
+        return;
+    struct keyspace *k = shard_keyspace(s->shard);
+    if (keyspace_slot_keys(k, 0, first, last, counts))
+        return;
+    struct key_cursor cursor;
+    struct bytes name;
+    uint64_t position;
+    enum type type;
+    const bool has_begun = keyspace_look_begin(k);
+    keyspace_walk(k, &cursor, 0, (uint64_t)first << KEYSPACE_SLOT_SHIFT);
+    while (key_cursor_next(&cursor, &name, &position, &type) &&
+           position >> KEYSPACE_SLOT_SHIFT <= last)
+        counts[(position >> KEYSPACE_SLOT_SHIFT) - first].keys++;
+    key_cursor_close(&cursor);
+    keyspace_look_end(k, has_begun);
+}
+
 static void count_keys(struct server *s, struct exec *x)
 {
     int64_t slot;
-    if (take_slot(x, &slot))
-        reply_int64(x,
-                    s->shard == NULL ? 0 : (int64_t)walk_slot(s, (uint64_t)slot, UINT64_MAX, NULL));
+    struct slot_keys count;
+    if (!take_slot(x, &slot))
+        return;
+    count_slots(s, (uint32_t)slot, (uint32_t)slot, &count);
+    reply_int64(x, (int64_t)count.keys);
 }
 
 static void get_keys(struct server *s, struct exec *x)
@@ -189,32 +212,6 @@ static void get_keys(struct server *s, struct exec *x)
 }
 
 /* --- CLUSTER SLOT-STATS ----------------------------------------------------------------------- */
-
-struct slot_keys {
-    uint32_t slot;
-    uint64_t keys;
-};
-
-/* From slot first to last, in their order: a walk over all their keys. */
-static void count_slots(struct server *s, uint32_t first, uint32_t last, struct slot_keys *counts)
-{
-    for (uint32_t slot = first; slot <= last; slot++)
-        counts[slot - first] = (struct slot_keys){.slot = slot};
-    if (s->shard == NULL)
-        return;
-    struct keyspace *k = shard_keyspace(s->shard);
-    struct key_cursor cursor;
-    struct bytes name;
-    uint64_t position;
-    enum type type;
-    const bool has_begun = keyspace_look_begin(k);
-    keyspace_walk(k, &cursor, 0, (uint64_t)first << KEYSPACE_SLOT_SHIFT);
-    while (key_cursor_next(&cursor, &name, &position, &type) &&
-           position >> KEYSPACE_SLOT_SHIFT <= last)
-        counts[(position >> KEYSPACE_SLOT_SHIFT) - first].keys++;
-    key_cursor_close(&cursor);
-    keyspace_look_end(k, has_begun);
-}
 
 static void reply_slot_keys(struct exec *x, const struct slot_keys *counts, uint32_t count)
 {

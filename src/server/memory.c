@@ -174,8 +174,9 @@ bool server_database(struct server *s, uint32_t n, struct database_figures *db)
     struct keyspace *k = shard_keyspace(s->shard);
     if (n >= keyspace_database_count(k))
         return false;
+    const uint64_t mean_ms = keyspace_mean_deadline(k, n), now_ms = MAX(s->now_ms, keyspace_now(k));
     *db = (struct database_figures){keyspace_size(k, n), keyspace_expires(k, n),
-                                    keyspace_timed(k, n)};
+                                    keyspace_timed(k, n), mean_ms - MIN(mean_ms, now_ms)};
     return true;
 }
 

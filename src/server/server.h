@@ -235,6 +235,7 @@ void server_purge_memory(void); /* the allocator gives back to the system what i
 void server_memory_after(enum worker worker); /* one of its jobs: the same, where it is worth it */
 struct database_figures {
     uint64_t keys, expires, timed; /* timed: hashes whose fields expire */
+    uint64_t mean_ttl_ms;
 };
 /* false: there is no database n. */
 bool server_database(struct server *s, uint32_t n, struct database_figures *db);

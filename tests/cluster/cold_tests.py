@@ -135,6 +135,7 @@ def the_data_loop_leaves_cold_rows_to_the_readers() -> None:
         is_fetched(node, "walks of small objects", walks)
         is_fetched(node, "a long string and a whole set", wholes)
         is_fetched(node, "expiry", expiry)
+        is_fetched(node, "RANDOMKEY", lambda: [client.call("RANDOMKEY") for _ in range(ASKED)])
 
 
 def keys_that_scripts_and_sort_find_are_left_to_the_readers() -> None:

@@ -108,5 +108,27 @@ def one_setting_chooses_between_the_answers_of_redis_7_0_and_later_ones() -> Non
         cluster.check_equal()
 
 
-TESTS = [one_setting_chooses_between_the_answers_of_redis_7_0_and_later_ones,
+def slots_and_times_to_live_are_counted_across_a_kill() -> None:
+    with Cluster(1, namespaces=False, options=["--cluster-enabled", "yes"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("MSET", *(word for i in range(2000) for word in ("{tag}%d" % i, "v")))
+        node.call("SET", "a", "v", "EX", 1000)
+        node.call("SAVE")
+        node.call("SET", "{tag}b", "v", "EX", 3000)
+        node.kill()
+        node.start()
+        cluster.wait_writable()
+        client = Client(node.address)
+        slot = client.call("CLUSTER", "KEYSLOT", "tag")
+        assert client.call("CLUSTER", "COUNTKEYSINSLOT", slot) == 2001
+        assert client.call("CLUSTER", "SLOT-STATS", "ORDERBY", "KEY-COUNT", "LIMIT", 1) == [[slot, [b"key-count", 2001]]]
+        assert 1900000 < int(node.info("keyspace")["db0"].split("avg_ttl=")[1]) <= 2000000
+        assert len({client.call("RANDOMKEY") for _ in range(200)}) > 150
+        script = "redis.call('INCR', 'n') local keys = {} for i = 1, 200 do keys[i] = redis.call('RANDOMKEY') end return keys"
+        assert len(set(client.call("EVAL", script, 0))) > 150
+
+
+TESTS = [slots_and_times_to_live_are_counted_across_a_kill,
+         one_setting_chooses_between_the_answers_of_redis_7_0_and_later_ones,
          info_has_the_fields_of_redis_and_says_the_same_server_on_every_node]

@@ -209,7 +209,7 @@ static bool next_row(struct cache_cursor *cursor, struct bytes *key, struct byte
 {
     while (cache_cursor_next(cursor, key, value))
         if (!bytes_equal(*key, BYTES("Sapplied")) && !bytes_equal(*key, BYTES("Sfronts")) &&
-            !bytes_equal(*key, BYTES("Ssizes")))
+            !bytes_equal(*key, BYTES("Ssizes")) && !bytes_has_prefix(*key, BYTES("Sslots")))
             return true;
     *key = *value = BYTES_NONE;
     return false;

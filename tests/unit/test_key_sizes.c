@@ -1,4 +1,4 @@
-/* test_key_sizes.c -- the counts of keys by size against a walk over all keys. */
+/* test_key_sizes.c -- the counts of keys by size and slot against a walk over all keys. */
 
 #include "test.h"
 
@@ -47,6 +47,34 @@ static void check(struct world *w, int step)
     }
 }
 
+/* false: they are not counted yet. */
+static bool check_slots(struct world *w, uint32_t db)
+{
+    static struct slot_keys counts[KEYSPACE_SLOTS];
+    struct key_cursor cursor;
+    struct bytes name;
+    uint64_t position, left = 0;
+    __uint128_t deadlines = 0;
+    enum type type;
+    if (!keyspace_slot_keys(w->k, db, 0, KEYSPACE_SLOTS - 1, counts))
+        return false;
+    keyspace_walk(w->k, &cursor, db, 0);
+    while (key_cursor_next(&cursor, &name, &position, &type)) {
+        struct object o;
+        assert_true(object_open_walked(&cursor, name, &o));
+        deadlines += o.deadline;
+        object_close(&o);
+        counts[keyspace_slot(name)].keys--;
+    }
+    key_cursor_close(&cursor);
+    assert_int_equal(keyspace_mean_deadline(w->k, db),
+                     (uint64_t)(deadlines / MAX(keyspace_expires(w->k, db), 1)));
+    for (size_t slot = 0; slot < KEYSPACE_SLOTS; slot++)
+        left |= counts[slot].keys;
+    assert_int_equal(left, 0);
+    return true;
+}
+
 static void change_key(struct world *w, struct prng *p)
 {
     static const char text[5000] = "x";
@@ -57,9 +85,10 @@ static void change_key(struct world *w, struct prng *p)
     snprintf(other, sizeof(other), "%u", (unsigned)prng_below(p, NAMES));
     snprintf(item, sizeof(item), "%u", (unsigned)prng_below(p, 1000));
     const bool is_there = object_open(w->k, db, bytes_from_string(name), &o);
-    switch (prng_below(p, 5)) {
+    switch (prng_below(p, 6)) {
     case 0:
         object_set_string(&o, bytes_of(text, prng_below(p, sizeof(text))));
+        object_set_deadline(&o, prng_chance(p, 1, 4) ? 0 : prng_next(p) >> 1);
         object_save(&o);
         break;
     case 1:
@@ -69,6 +98,10 @@ static void change_key(struct world *w, struct prng *p)
     case 2:
         if (is_there && strcmp(name, other) != 0)
             object_rename(&o, (uint32_t)prng_below(p, 3), bytes_from_string(other));
+        break;
+    case 3:
+        object_replace(&o, TYPE_STREAM, ENCODING_STREAM);
+        object_save(&o);
         break;
     default:
         if (o.type != TYPE_SET)
@@ -98,6 +131,7 @@ static void change(struct world *w, struct prng *p)
         keyspace_swap(w->k, 0, 1 + (uint32_t)prng_below(p, 2));
     if (prng_chance(p, 1, 30))
         keyspace_flush(w->k, (uint32_t)prng_below(p, 3));
+    check_slots(w, 0);
     if (is_tried && prng_chance(p, 1, 2))
         keyspace_savepoint_end(w->k);
     else if (is_tried)
@@ -106,20 +140,17 @@ static void change(struct world *w, struct prng *p)
 
 static bool one_row(void *context, struct kv_row *row)
 {
-    bool *is_given = context;
-    const bool is_first = !*is_given;
-    *is_given = true;
-    if (is_first)
-        *row = (struct kv_row){.key = BYTES("Ssizes"), .value = BYTES("12345678")};
-    return is_first;
+    struct bytes *key = context;
+    *row = (struct kv_row){.key = *key, .value = BYTES("12345678")};
+    *key = BYTES_NONE;
+    return row->key.size > 0;
 }
 
 /* The row of counts is that of another applied position, as an older build leaves it. */
-static void forget(struct world *w)
+static void forget(struct world *w, struct bytes key)
 {
     struct error e;
-    bool is_given = false;
-    const struct kv_ingest ingest = {.next = one_row, .context = &is_given};
+    const struct kv_ingest ingest = {.next = one_row, .context = &key};
     assert_int_equal(kv_ingest(w->kv, &ingest, &e), STATUS_OK);
 }
 
@@ -130,29 +161,58 @@ static void counts_are_those_of_a_walk_whatever_happens(void **state)
     struct prng p;
     prng_seed(&p, 7);
     world_init(&w, 1 << 20);
-    for (int step = 0; step < 600; step++) {
+    for (int step = 0; step < 1200; step++) {
         uint64_t counted;
         world_begin(&w, 1000);
         change(&w, &p);
         world_end(&w);
-        keyspace_count_sizes(w.k, 7);
+        keyspace_count_sizes(w.k, 14 + (uint64_t)step / 4); /* nothing is purged here */
         if (keyspace_sizes_are_counted(w.k, &counted))
             check(&w, step);
+        const bool has_slots = check_slots(&w, 0) && check_slots(&w, 1) && check_slots(&w, 2);
         if (step % 40 != 39)
             continue;
+        assert_true(has_slots);
         world_flush(&w);
-        if (step % 80 == 79)
-            forget(&w);
+        world_begin(&w, 1000);
+        keyspace_swap(w.k, 0, 1); /* their rows are written again, that of the third is not */
+        world_end(&w);
+        world_flush(&w);
+        const struct bytes rows[] = {BYTES("Sother"), BYTES("Ssizes"), BYTES("Sslots")};
+        const int lost = step / 40 % 3;
+        forget(&w, rows[lost]);
         world_close(&w);
         world_open(&w, 1 << 20);
+        assert_int_equal(check_slots(&w, 0), lost == 0);
+        assert_int_equal(keyspace_sizes_are_counted(w.k, &counted), lost != 1);
     }
     world_clear(&w);
+}
+
+static void large_counts_are_read_back_and_nonsense_is_refused(void **state)
+{
+    (void)state;
+    static struct slot_counts counts, read;
+    struct buf row = {0};
+    slot_counts_add(&counts, 0, 128);
+    slot_counts_add(&counts, KEYSPACE_SLOTS - 1, (int64_t)1 << 40);
+    slot_counts_encode(&counts, &row);
+    assert_true(slot_counts_decode(&read, buf_bytes(&row)));
+    assert_memory_equal(&read, &counts, sizeof(counts));
+    assert_int_equal(slot_counts_at_rank(&read, 127).slot, 0);
+    assert_int_equal(slot_counts_at_rank(&read, 128).slot, KEYSPACE_SLOTS - 1);
+    assert_false(slot_counts_decode(&read, bytes_of(buf_data(&row), row.size - 1)));
+    buf_append_bytes(&row, BYTES("\0\1"));
+    assert_false(slot_counts_decode(&read, buf_bytes(&row)));
+    assert_false(slot_counts_decode(&read, BYTES("\0\xff\xff\xff\xff\xff\xff\xff\1")));
+    buf_clear(&row);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(counts_are_those_of_a_walk_whatever_happens),
+        cmocka_unit_test(large_counts_are_read_back_and_nonsense_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

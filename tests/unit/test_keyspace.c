@@ -570,14 +570,15 @@ static void random_keys_of_a_small_database_are_even(void **state)
     world_begin(&w, 2);
     world_end(&w);
     struct buf name = {0};
+    const struct key_draw draw = {.chance = &prng};
     for (int i = 0; i < DRAWS; i++) {
         buf_reset(&name);
-        assert_int_equal(keyspace_random_key(w.k, 0, &prng, 0, &name), STATUS_OK);
+        assert_int_equal(keyspace_random_key(w.k, 0, draw, &name), STATUS_OK);
         drawn[number_of(buf_bytes(&name))]++;
     }
     for (size_t n = 0; n < KEYS; n++)
         assert_in_range(drawn[n], 115, 285);
-    assert_int_equal(keyspace_random_key(w.k, 1, &prng, 0, &name), STATUS_NOT_FOUND);
+    assert_int_equal(keyspace_random_key(w.k, 1, draw, &name), STATUS_NOT_FOUND);
     buf_clear(&name);
     world_clear(&w);
 }
@@ -600,9 +601,10 @@ static void random_keys_of_a_large_database_reach_all(void **state)
     }
     world_end(&w);
     struct buf name = {0};
+    const struct key_draw draw = {.chance = &prng};
     for (int i = 0; i < DRAWS; i++) {
         buf_reset(&name);
-        assert_int_equal(keyspace_random_key(w.k, 0, &prng, 0, &name), STATUS_OK);
+        assert_int_equal(keyspace_random_key(w.k, 0, draw, &name), STATUS_OK);
         drawn[number_of(buf_bytes(&name))]++;
     }
     for (size_t n = 0; n < KEYS; n++)
@@ -757,6 +759,40 @@ static void a_bounded_walk_pauses_for_readers_alone(void **state)
     world_clear(&w);
 }
 
+static void random_keys_reach_all_of_a_hash_tag_and_evenly_with_a_slot(void **state)
+{
+    (void)state;
+    enum { KEYS = 1500, UNTAGGED = 20, DRAWS = 30 * KEYS };
+    struct world w;
+    struct prng prng;
+    struct buf name = {0};
+    char text[16];
+    prng_seed(&prng, 4);
+    world_init(&w, 1 << 20);
+    world_begin(&w, 1);
+    for (int n = 0; n < KEYS; n++) {
+        snprintf(text, sizeof(text), n < UNTAGGED ? "%d" : "%d{tag}", n);
+        set(&w, 0, text, "v", 0);
+    }
+    world_end(&w);
+    for (int has_slot = 0; has_slot < 2; has_slot++) {
+        unsigned drawn[KEYS] = {0};
+        for (int i = 0; i < DRAWS; i++) {
+            struct key_draw draw = {.chance = &prng, .enters_tags = !has_slot};
+            if (has_slot)
+                draw.slot = keyspace_random_slot(w.k, 0, &prng);
+            buf_reset(&name);
+            assert_int_equal(keyspace_random_key(w.k, 0, draw, &name), STATUS_OK);
+            buf_append_u8(&name, 0);
+            drawn[strtol((const char *)buf_data(&name), NULL, 10)]++;
+        }
+        for (int n = has_slot ? 0 : UNTAGGED; n < KEYS; n++)
+            assert_in_range(drawn[n], 5, 65);
+    }
+    buf_clear(&name);
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -778,6 +814,7 @@ int main(void)
         cmocka_unit_test(random_keys_of_a_small_database_are_even),
         cmocka_unit_test(random_keys_of_a_large_database_reach_all),
         cmocka_unit_test(any_crash_leaves_the_state_of_a_cut),
+        cmocka_unit_test(random_keys_reach_all_of_a_hash_tag_and_evenly_with_a_slot),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
