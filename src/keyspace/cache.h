@@ -237,6 +237,8 @@ void cache_set_fresh_version(struct cache *c, uint64_t version);
 /* From now on the turns read the store, if all of it fits: what is not in memory is known not to be
  * there then. To be called when there is time; it takes a processor's tenth for some seconds. */
 void cache_warm(struct cache *c);
+/* After it has grown: the next cache_warm() reads a store that did not fit before. */
+void cache_warm_again(struct cache *c);
 /* Where that goes on, borrowed until the next turn. false: it is not under way. */
 bool cache_warm_place(const struct cache *c, struct bytes *key);
 /* While it is held, the turns read nothing for it. */

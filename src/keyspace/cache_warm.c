@@ -8,8 +8,8 @@
  *     evicted  +1        read again  -1        a bucket is split: both may have them all
  *
  * The counts say nothing before all rows of the store were in the table once: a state that fits in
- * the cache is read after the start, some rows a turn, and nothing is evicted meanwhile. One that
- * does not fit is not read, and its store always asked. */
+ * the cache is read after the start, some rows a turn. One that does not fit is not read,
+ * and its store always asked. */
 
 #include "keyspace/cache_rows.h"
 
@@ -47,16 +47,30 @@ static void read_some(struct cache *c, size_t count)
         c->warmth = WARM_NEVER;
 }
 
-void cache_warm_begin(struct cache *c)
+static bool store_may_fit(const struct cache *c)
 {
     struct kv_stats stats = {0};
     if (c->size_bytes > 0) /* a view's has none, and is made often */
         kv_stats(c->kv, &stats, NULL);
-    c->warmth = stats.disk_bytes < WARM_BYTES_MAX(c) ? WARM_NOT_YET : WARM_NEVER;
+    return stats.disk_bytes < WARM_BYTES_MAX(c);
+}
+
+void cache_warm_begin(struct cache *c)
+{
+    c->warmth = store_may_fit(c) ? WARM_NOT_YET : WARM_NEVER;
     buf_reset(&c->warm_from);
     c->has_evicted = false;
     if (c->warmth == WARM_NOT_YET)
         read_some(c, 0); /* there is nothing to read in a new node's */
+}
+
+void cache_warm_again(struct cache *c)
+{
+    if (cache_has_all(c) || !store_may_fit(c))
+        return;
+    for (size_t bucket = 0; bucket < table_bucket_count(&c->table); bucket++)
+        table_set_note(&c->table, bucket, 0);
+    cache_warm_begin(c);
 }
 
 void cache_warm(struct cache *c)
@@ -95,10 +109,11 @@ void cache_note_evicted(struct cache *c, const struct row *row)
         table_set_note(&c->table, c->hand, count + 1);
 }
 
+/* Before the store was read to its end, the row may be one that was never counted. */
 void cache_note_read(struct cache *c, uint32_t hash)
 {
     const size_t bucket = table_bucket(&c->table, hash);
     const unsigned count = table_note(&c->table, bucket);
-    if (count > 0 && count < TABLE_NOTE_MAX)
+    if (c->warmth == WARM && count > 0 && count < TABLE_NOTE_MAX)
         table_set_note(&c->table, bucket, count - 1);
 }

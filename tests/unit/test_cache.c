@@ -479,6 +479,11 @@ static void run_on(struct disk *disk, const char *path, uint64_t seed, size_t op
     r->cache = cache_new(r->kv, sizes[seed % 4]);
     for (size_t n = 0; n < operations; n++) {
         do_something(r);
+        if (prng_chance(&r->prng, 1, 1000)) {
+            cache_resize(r->cache, sizes[prng_below(&r->prng, 4)]);
+            cache_warm_again(r->cache);
+            cache_warm(r->cache);
+        }
         if (prng_chance(&r->prng, 1, 3000)) {
             compare_with_store(r);
             r->fetched_key = KEYS; /* nobody reads while the store is another */
@@ -1123,6 +1128,51 @@ static void a_store_that_fits_is_read_at_the_start_and_asked_no_more(void **stat
     kv_mem_disk_free(disk);
 }
 
+static void assert_small(struct cache *c, int from, int to)
+{
+    char key[16];
+    struct bytes value;
+    for (int i = from; i < to; i++) {
+        snprintf(key, sizeof(key), "Ia%04d", i);
+        assert_true(cache_get(c, bytes_from_string(key), &value));
+    }
+}
+
+static void rows_that_are_evicted_while_the_store_is_read_are_found(void **state)
+{
+    (void)state;
+    enum { ROWS = 1000 };
+    struct kv_mem_disk *disk = kv_mem_disk_new(1);
+    struct kv *kv = store_new(disk);
+    struct cache *c = cache_new(kv, 1000000);
+    put_small(c, 0, ROWS);
+    flush(c, kv);
+    cache_reset(c, kv);
+    cache_warm(c);
+    cache_turn(c);
+    cache_warm_hold(c, true);
+    cache_resize(c, 0);
+    cache_turn(c);
+    cache_resize(c, 1000000);
+    assert_small(c, ROWS / 2, ROWS); /* others, of the same buckets */
+    cache_warm_hold(c, false);
+    while (cache_has_slices(c))
+        cache_turn(c);
+    assert_small(c, 0, 100);
+    assert_false(cache_has_all(c));
+    cache_warm_again(c);
+    for (cache_warm(c); cache_has_slices(c);)
+        cache_turn(c);
+    assert_true(cache_has_all(c));
+    const uint64_t misses = cache_misses(c);
+    assert_small(c, 0, ROWS);
+    assert_false(cache_lacks(c, BYTES("Ianone")));
+    assert_int_equal(cache_misses(c), misses);
+    cache_free(c);
+    kv_close(kv);
+    kv_mem_disk_free(disk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1141,6 +1191,7 @@ int main(void)
         cmocka_unit_test(an_absent_row_is_kept_when_it_is_asked_for_again),
         cmocka_unit_test(glances_keep_a_bounded_part_of_what_they_see),
         cmocka_unit_test(a_small_walk_asks_the_store_once_after_each_flush),
+        cmocka_unit_test(rows_that_are_evicted_while_the_store_is_read_are_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
