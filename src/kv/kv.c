@@ -103,6 +103,12 @@ uint64_t kv_ingest_delay_us(struct kv *kv, int64_t room)
     return kv->ops->ingest_delay_us == NULL ? 0 : kv->ops->ingest_delay_us(kv, room);
 }
 
+void kv_resize_cache(struct kv *kv, size_t bytes)
+{
+    if (kv->ops->resize_cache != NULL)
+        kv->ops->resize_cache(kv, bytes);
+}
+
 enum status kv_hold_compactions(struct kv *kv, bool holds, struct error *e)
 {
     return kv->ops->hold_compactions == NULL ? STATUS_OK : kv->ops->hold_compactions(kv, holds, e);

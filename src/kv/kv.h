@@ -163,6 +163,9 @@ enum status kv_check_files(struct kv *kv, struct error *e) MUST_CHECK;
 /* Frees files that a read still held when their compaction ended; so does each kv_ingest(). */
 enum status kv_remove_dead_files(struct kv *kv, struct error *e) MUST_CHECK;
 
+/* Another block_cache_bytes; by any thread. */
+void kv_resize_cache(struct kv *kv, size_t bytes);
+
 /* While they are held no compaction begins, asked for or not. A change writes some kilobytes. By
  * the thread that ingests. State DB only. */
 enum status kv_hold_compactions(struct kv *kv, bool holds, struct error *e) MUST_CHECK;

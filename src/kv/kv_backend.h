@@ -29,6 +29,7 @@ struct kv_ops {
     enum status (*give_back)(struct kv *kv, const struct kv_range *ranges, size_t count,
                              enum kv_pace pace, struct error *e);
     enum status (*checkpoint)(struct kv *kv, const char *path, struct error *e);
+    void (*resize_cache)(struct kv *kv, size_t bytes); /* NULL: it has none */
     void (*stats)(struct kv *kv, struct kv_stats *stats, struct buf *text);
 
     struct kv_iterator *(*iterate)(struct kv *kv, struct kv_range range, enum kv_walk how);

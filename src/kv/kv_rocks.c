@@ -584,6 +584,11 @@ static bool has_background_error(struct kv_rocks *k)
     return errors > 0 && atomic_load(&k->successes_at_error) == successes;
 }
 
+static void rocks_resize_cache(struct kv *kv, size_t bytes)
+{
+    rocksdb_cache_set_capacity(rocks_of(kv)->cache, bytes);
+}
+
 static void rocks_stats(struct kv *kv, struct kv_stats *stats, struct buf *text)
 {
     struct kv_rocks *k = rocks_of(kv);
@@ -618,6 +623,7 @@ static const struct kv_ops rocks_ops = {
     .compact_step = rocks_compact_step,
     .compaction_bytes = rocks_compaction_bytes,
     .remove_dead_files = rocks_remove_dead_files,
+    .resize_cache = rocks_resize_cache,
     .hold_compactions = rocks_hold_compactions,
     .give_back = rocks_give_back,
     .checkpoint = rocks_checkpoint,

@@ -223,6 +223,13 @@ void state_store_close(struct state_store *store)
     free(store);
 }
 
+void state_store_resize_cache(struct state_store *s, size_t bytes)
+{
+    if (bytes != s->block_cache_bytes)
+        kv_resize_cache(state_store_kv(s), bytes);
+    s->block_cache_bytes = bytes;
+}
+
 struct kv *state_store_kv(struct state_store *store)
 {
     CHECK(store->kv != NULL);

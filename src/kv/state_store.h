@@ -50,6 +50,8 @@ void state_store_close(struct state_store *store); /* NULL is fine */
 
 /* Borrowed until state_store_install() or _close(). */
 struct kv *state_store_kv(struct state_store *store);
+/* Another block_cache_bytes, also for later generations. By the thread that installs. */
+void state_store_resize_cache(struct state_store *store, size_t bytes);
 uint64_t state_store_generation(const struct state_store *store);
 
 /* Where the files of an incoming snapshot go. The caller makes the directory, writes and syncs. */

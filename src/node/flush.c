@@ -261,8 +261,28 @@ static void note_progress(struct shard *s)
         s->slow_until_us = MAX(s->slow_until_us, s->now_us);
 }
 
+void shard_resize_cache(struct shard *s, size_t bytes)
+{
+    s->is_resizing = s->is_resizing || bytes != s->o.cache_bytes;
+    s->o.cache_bytes = bytes;
+}
+
+/* It shrinks only so far that a flush is due: below that, apply and reads would wait for it. */
+static void resize_some(struct shard *s)
+{
+    struct cache_stats stats;
+    cache_stats(s->cache, &stats);
+    const size_t needed = MIN(DIRTY_SHARE * cache_unflushed_bytes(s->cache), stats.size_bytes);
+    cache_resize(s->cache, MAX(s->o.cache_bytes, needed));
+    s->is_resizing = needed > s->o.cache_bytes;
+    if (s->o.cache_bytes > stats.size_bytes)
+        cache_warm_again(s->cache);
+}
+
 void flush_turn(struct shard *s)
 {
+    if (s->is_resizing)
+        resize_some(s);
     note_progress(s);
     tell_durable(s);
     if (s->now_us >= s->warm_us)

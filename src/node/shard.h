@@ -196,6 +196,8 @@ bool shard_is_awaited(const struct shard *s);
 /* Starts a flush of the row cache if none runs; true when nothing is dirty any more. While
  * flush_failed, none is started. */
 bool shard_flush(struct shard *s);
+/* Another cache_bytes, from the next turn on; a smaller one as flushes allow. */
+void shard_resize_cache(struct shard *s, size_t bytes);
 /* The same at the end of this iteration: for a caller that may run within an entry. */
 void shard_want_flush(struct shard *s);
 

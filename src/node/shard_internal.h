@@ -247,6 +247,7 @@ struct shard {
     /* flush.c */
     struct flush flush;
     uint64_t flushed_us, flush_retry_us, warm_us, log_bytes;
+    bool is_resizing; /* the cache does not have o.cache_bytes yet */
     uint64_t durable_index, durable_term, flush_to; /* the last: as MAIL_FLUSH asked */
     bool flush_wanted, durable_due, purging;
     uint64_t flushes, last_flush_ms, installs, state_bytes; /* the last: on the disk */

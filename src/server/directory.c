@@ -217,9 +217,14 @@ static enum status open_stores(struct directory *d, const struct node_options *o
         .dir = config->dir,
         .open_files = options->state_files,
         .hold_below_bytes = shard_compaction_room((uint64_t)config->disk_reserve, UINT64_MAX),
-        .block_cache_bytes = MAX((size_t)config->cache_size / BLOCK_CACHE_SHARE, BLOCK_CACHE_MIN),
+        .block_cache_bytes = directory_block_cache_bytes(d),
         .expected = expected_state(recovered)};
     return open_state(d, &state, e);
+}
+
+size_t directory_block_cache_bytes(const struct directory *d)
+{
+    return MAX((size_t)d->config->cache_size / BLOCK_CACHE_SHARE, BLOCK_CACHE_MIN);
 }
 
 enum status directory_open(struct directory *d, const struct node_options *options,

@@ -27,6 +27,8 @@ enum status directory_open(struct directory *d, const struct node_options *optio
 void directory_close(struct directory *d);
 
 bool directory_makes_cluster(const struct directory *d);
+/* Of the state, by cache-size as it is now. */
+size_t directory_block_cache_bytes(const struct directory *d);
 
 /* Puts a copy beside the state, for the day that the log is lost. A failure is only logged. */
 void directory_keep_hash_key(const struct directory *d, const struct log_identity *identity);

@@ -530,6 +530,9 @@ const struct log_identity *node_identity(const struct node *n)
 void node_settings_changed(struct node *n)
 {
     consensus_set_snapshot_rate(n->consensus, (uint64_t)n->config->snapshot_rate);
+    state_store_resize_cache(n->dir.state, directory_block_cache_bytes(&n->dir));
+    if (n->shard != NULL)
+        shard_resize_cache(n->shard, (size_t)n->config->cache_size);
 }
 
 struct chaos *node_chaos(struct node *n)

@@ -232,7 +232,33 @@ def renamed_commands_do_not_hinder_the_node_itself() -> None:
         assert client.call("EXISTS", "formed") == 0
 
 
-TESTS = [renamed_commands_do_not_hinder_the_node_itself,
+def the_cache_grows_and_shrinks_while_the_node_runs() -> None:
+    with Cluster(1, namespaces=False, options=["--cache-size", "2mb"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        client = Client(node.address)
+        names = [["%d:%d" % (batch, i) for i in range(500)] for batch in range(20)]
+
+        def write(value: bytes) -> None:
+            for batch in names:
+                client.call("MSET", *(word for name in batch for word in (name, value)))
+
+        def cached() -> int:
+            return int(node.info("memory")["used_memory_row_cache"])
+
+        write(b"a" * 1000)
+        wait_for("within the first size", lambda: cached() < 3 << 20)
+        assert client.call("CONFIG", "SET", "cache-size", "64mb") == b"OK"
+        wait_for("the state is read without a request", lambda: cached() > 10 << 20)
+        write(b"b" * 1000)
+        assert client.call("CONFIG", "SET", "cache-size", "1mb") == b"OK"
+        wait_for("unflushed rows go too", lambda: cached() < 2 << 20)
+        assert all(client.call("MGET", *batch) == [b"b" * 1000] * len(batch) for batch in names)
+        cluster.check_logs()
+
+
+TESTS = [the_cache_grows_and_shrinks_while_the_node_runs,
+         renamed_commands_do_not_hinder_the_node_itself,
          a_running_cluster_gets_more_databases, what_starts_redis_founds_a_cluster, a_user_that_a_new_cluster_refuses_is_named,
          a_protected_configuration_stays_protected, the_distribution_s_own_file_starts_a_node,
          the_settings_of_redis_5_start_a_node, a_first_start_that_fails_loses_no_password,
