@@ -25,14 +25,14 @@
 struct candidate {
     uint64_t warmth; /* the lowest goes first */
     uint64_t stamp, size_bytes;
-    uint32_t db, name_size;
-    size_t name_at; /* in names */
+    uint32_t key_size, value_size; /* of its row; the latter 0 if the value is not kept */
+    size_t at;                     /* in rows */
 };
 
 struct evictor {
     size_t bucket;    /* where the last look at memory ended */
     struct buf place; /* the first row key that the last walk did not come to */
-    struct buf names; /* of the candidates */
+    struct buf rows;  /* of the candidates */
     struct buf chosen;
     struct candidate *candidates; /* ROWS_MAX */
     uint32_t count, count_min;
@@ -40,6 +40,7 @@ struct evictor {
     uint32_t rows_left; /* of this choice's walks */
     struct evict_need need;
     bool is_from_front; /* of the index: the soonest keys, not a sample */
+    bool is_walking_keys; /* so it comes to rows that memory may lack */
     uint32_t lacking;   /* rows that this choice has told of, and has not got */
     uint32_t told_rows; /* of the index, that the choice before has come over so */
 };
@@ -56,7 +57,7 @@ void evictor_free(struct evictor *e)
     if (e == NULL)
         return;
     buf_clear(&e->place);
-    buf_clear(&e->names);
+    buf_clear(&e->rows);
     buf_clear(&e->chosen);
     free(e->candidates);
     free(e);
@@ -105,18 +106,20 @@ static void note(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
     meta_decode(key, value, &m);
     if ((rule.needs_deadline && m.deadline == 0) || deadline_is_due(k, m.deadline))
         return; /* what is due leaves by itself */
-    const struct bytes name = bytes_from(key, META_KEY_NAME);
+    if (!e->is_walking_keys || value.size > ROW_BYTES)
+        value = BYTES_NONE;
     e->candidates[e->count++] = (struct candidate){
         .warmth = rule.order == EVICT_UNUSED
                       ? access_warmth(k->access, meta_key_access(key), k->now / 1000)
                       : m.deadline,
         .stamp = m.stamp,
         .size_bytes = m.size_bytes,
-        .db = meta_key_db(key),
-        .name_size = (uint32_t)name.size,
-        .name_at = e->names.size,
+        .key_size = (uint32_t)key.size,
+        .value_size = (uint32_t)value.size,
+        .at = e->rows.size,
     };
-    buf_append_bytes(&e->names, name);
+    buf_append_bytes(&e->rows, key);
+    buf_append_bytes(&e->rows, value);
     if (!e->is_from_front || !has_earlier_field(&m))
         e->seen_bytes += m.size_bytes;
 }
@@ -152,7 +155,7 @@ static void forget_candidates(struct evictor *e)
 {
     e->count = e->lacking = 0;
     e->seen_bytes = 0;
-    buf_reset(&e->names);
+    buf_reset(&e->rows);
 }
 
 static bool is_left_to_readers(struct evictor *e, struct keyspace *k, struct bytes key)
@@ -260,12 +263,17 @@ static int compare_candidates(const void *a, const void *b)
     return (x->stamp > y->stamp) - (x->stamp < y->stamp);
 }
 
-static void append_name(struct buf *to, const struct candidate *c, struct bytes name)
+/* Its row stays in memory, so that apply need not read it again. */
+static void choose(struct evictor *e, struct keyspace *k, const struct candidate *c)
 {
-    buf_append_be32(to, c->db);
-    buf_append_be64(to, c->stamp);
-    buf_append_be32(to, c->name_size);
-    buf_append_bytes(to, name);
+    const struct bytes key = bytes_of(buf_data(&e->rows) + c->at, c->key_size);
+    const struct bytes value = bytes_of(bytes_data(key) + key.size, c->value_size);
+    buf_append_be32(&e->chosen, meta_key_db(key));
+    buf_append_be64(&e->chosen, c->stamp);
+    buf_append_be32(&e->chosen, c->key_size - META_KEY_NAME);
+    buf_append_bytes(&e->chosen, bytes_from(key, META_KEY_NAME));
+    if (value.size > 0)
+        cache_know(k->cache, key, &value);
 }
 
 /* Of the sorted candidates. Where they are all keys, none is colder elsewhere. */
@@ -291,10 +299,12 @@ static void find_candidates(struct evictor *e, struct keyspace *k, struct evict_
     const bool by_index = e->is_from_front || (rule.needs_deadline && is_index_short);
     const bool samples = rule.order != EVICT_ANY && !e->is_from_front;
     const uint64_t wanted = samples ? e->need.bytes * SAMPLES : e->need.bytes;
+    e->is_walking_keys = false;
     e->count_min = samples ? SAMPLE_MIN : 0;
     forget_candidates(e);
     if (by_index || !look_in_memory(e, k, rule, wanted)) {
         forget_candidates(e);
+        e->is_walking_keys = !by_index;
         look_round(e, k, rule, wanted, by_index ? 'X' : 'K');
     }
     if (rule.order != EVICT_ANY)
@@ -312,9 +322,9 @@ uint64_t evictor_choose(struct evictor *e, struct keyspace *k, struct evict_rule
     buf_reset(&e->chosen);
     for (uint32_t i = 0; i < e->count && chosen < need.bytes; i++) {
         const struct candidate *c = &e->candidates[i];
-        if (e->chosen.size > 0 && e->chosen.size + c->name_size > NAMES_MAX)
+        if (e->chosen.size > 0 && e->chosen.size + c->key_size > NAMES_MAX)
             break;
-        append_name(&e->chosen, c, bytes_of(buf_data(&e->names) + c->name_at, c->name_size));
+        choose(e, k, c);
         chosen += c->size_bytes;
     }
     *names = buf_bytes(&e->chosen);

@@ -299,6 +299,18 @@ static void reads_are_listed_once_and_up_to_a_bound_and_writes_are_not(void **st
     world_clear(&w);
 }
 
+static void keys_that_a_walk_has_chosen_are_not_read_again(void **state)
+{
+    (void)state;
+    struct world w;
+    fill(&w, NO_CACHE, KEYS);
+    cache_resize(w.cache, CACHE_BYTES);
+    const uint64_t misses = cache_misses(w.cache);
+    evict_down_to(&w, (struct evict_rule){EVICT_UNUSED, false}, KEYS / 2);
+    assert_int_equal(cache_misses(w.cache), misses);
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -310,6 +322,7 @@ int main(void)
         cmocka_unit_test(a_large_key_in_use_stays_among_small_ones),
         cmocka_unit_test(deadlines_of_fields_neither_hide_the_soonest_keys_nor_count),
         cmocka_unit_test(reads_are_listed_once_and_up_to_a_bound_and_writes_are_not),
+        cmocka_unit_test(keys_that_a_walk_has_chosen_are_not_read_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
