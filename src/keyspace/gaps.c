@@ -28,14 +28,21 @@ static void write_edge(uint8_t *to, struct gap_edge edge)
         to[edge.key.size] = 0;
 }
 
-static struct gap *gap_new(struct gap_edge from, struct gap_edge to)
+static struct gap *gap_new(struct gaps *g, struct gap_edge from, struct gap_edge to)
 {
     const size_t from_size = edge_size(from), to_size = edge_size(to);
     struct gap *gap = xmalloc(sizeof(*gap) + from_size + to_size);
     *gap = (struct gap){(uint32_t)from_size, (uint32_t)to_size, true};
     write_edge(gap->bytes, from);
     write_edge(gap->bytes + from_size, to);
+    g->bytes += from_size + to_size;
     return gap;
+}
+
+static void gap_free(struct gaps *g, struct gap *gap)
+{
+    g->bytes -= (size_t)gap->from_size + gap->to_size;
+    free(gap);
 }
 
 /* How many gaps begin at or before the edge. */
@@ -62,7 +69,7 @@ bool gaps_overlap(const struct gaps *g, struct bytes from, struct bytes to)
 void gaps_clear(struct gaps *g)
 {
     for (size_t i = 0; i < g->count; i++)
-        free(g->all[i]);
+        gap_free(g, g->all[i]);
     free(g->all);
     *g = (struct gaps){.changes = g->changes + 1};
 }
@@ -76,7 +83,7 @@ static void forget_some(struct gaps *g)
     for (size_t i = 0; i < g->count; i++) {
         struct gap *gap = g->all[i];
         if (!gap->is_used || (unused < g->count / 2 && i % 2 == 0)) {
-            free(gap);
+            gap_free(g, gap);
         } else {
             gap->is_used = false;
             g->all[kept++] = gap;
@@ -89,7 +96,7 @@ static void forget_some(struct gaps *g)
 static void replace(struct gaps *g, size_t at, size_t count, struct gap *gap)
 {
     for (size_t i = at; i < at + count; i++)
-        free(g->all[i]);
+        gap_free(g, g->all[i]);
     memmove(g->all + at + 1, g->all + at + count, (g->count - at - count) * sizeof(struct gap *));
     g->all[at] = gap;
     g->count += 1 - count;
@@ -100,7 +107,8 @@ static void make_room(struct gaps *g)
 {
     if (g->all == NULL)
         g->all = xmalloc(GAPS_MAX * sizeof(struct gap *));
-    if (g->count + 1 >= GAPS_MAX) /* a cut may add one, and a note another */
+    /* A cut may add one, and a note another. */
+    while (g->count + 1 >= GAPS_MAX || g->bytes > GAPS_BYTES_MAX)
         forget_some(g);
 }
 
@@ -108,9 +116,9 @@ void gaps_note(struct gaps *g, struct gap_edge from, struct gap_edge to)
 {
     if (MAX(from.key.size, to.key.size) > GAP_KEY_MAX)
         return;
-    struct gap *gap = gap_new(from, to);
+    struct gap *gap = gap_new(g, from, to);
     if (bytes_compare(gap_from(gap), gap_to(gap)) >= 0) {
-        free(gap);
+        gap_free(g, gap);
         return;
     }
     make_room(g);
@@ -121,9 +129,9 @@ void gaps_note(struct gaps *g, struct gap_edge from, struct gap_edge to)
     const bool joins_last = end > at && compare(gap_to(g->all[end - 1]), to) > 0;
     if (joins_first || joins_last) {
         struct gap *part = gap;
-        gap = gap_new((struct gap_edge){gap_from(joins_first ? g->all[at] : part), false},
+        gap = gap_new(g, (struct gap_edge){gap_from(joins_first ? g->all[at] : part), false},
                       (struct gap_edge){gap_to(joins_last ? g->all[end - 1] : part), false});
-        free(part);
+        gap_free(g, part);
     }
     replace(g, at, end - at, gap);
 }
@@ -141,12 +149,12 @@ void gaps_cut(struct gaps *g, struct bytes key)
     struct gap *parts[2];
     size_t part_count = 0;
     if (is_short && !bytes_equal(from.key, key))
-        parts[part_count++] = gap_new(from, before);
+        parts[part_count++] = gap_new(g, from, before);
     if (is_short && compare(to.key, behind) > 0)
-        parts[part_count++] = gap_new(behind, to);
+        parts[part_count++] = gap_new(g, behind, to);
     for (size_t i = 0; i < part_count; i++)
         parts[i]->is_used = gap->is_used;
-    free(gap);
+    gap_free(g, gap);
     memmove(g->all + at + part_count, g->all + at + 1, (g->count - at - 1) * sizeof(gap));
     for (size_t i = 0; i < part_count; i++)
         g->all[at + i] = parts[i];

@@ -14,7 +14,8 @@
 #include "base/bytes.h"
 
 #define GAPS_MAX 4096
-#define GAP_KEY_MAX 1024 /* bytes; nothing is noted at longer keys */
+#define GAPS_BYTES_MAX ((size_t)8 << 20) /* of their keys */
+#define GAP_KEY_MAX ((size_t)256 << 10)  /* bytes; nothing is noted at longer keys */
 
 struct gap {
     uint32_t from_size, to_size;
@@ -24,7 +25,7 @@ struct gap {
 
 struct gaps {
     struct gap **all;
-    size_t count;
+    size_t count, bytes;
     uint64_t changes;
     uint64_t passed; /* by walks */
 };

@@ -20,7 +20,7 @@ struct place {
 static struct bytes key_at(struct place *p, size_t i)
 {
     const bool is_long = i % (KEYS / LONG_KEYS) == 1;
-    memset(p->bytes, 0, sizeof(p->bytes));
+    memset(p->bytes, 0, is_long ? sizeof(p->bytes) : 3);
     put_be16(p->bytes, (uint16_t)(i - (i % 3 == 1)));
     return p->key = bytes_of(p->bytes, is_long ? sizeof(p->bytes) : i % 3 == 1 ? 3 : 2);
 }
@@ -128,11 +128,33 @@ static void a_range_overlaps_a_gap_if_they_share_a_key(void **state)
     gaps_clear(&g);
 }
 
+/* Such as jobs in a sorted set. */
+static void gaps_between_long_keys_are_noted_within_a_bound_of_bytes(void **state)
+{
+    (void)state;
+    static uint8_t from[20000], to[20000];
+    const struct gap_edge edges[] = {{bytes_of(from, sizeof(from)), false},
+                                     {bytes_of(to, sizeof(to)), false}};
+    struct gaps g = {0};
+    for (uint16_t i = 0; i < 3000; i += 3) {
+        put_be16(from, i);
+        put_be16(to, (uint16_t)(i + 2));
+        gaps_note(&g, edges[0], edges[1]);
+        assert_non_null(gaps_behind(&g, &(struct gap_watch){0}, edges[0]));
+        put_be16(to, (uint16_t)(i + 1));
+        gaps_cut(&g, edges[1].key);
+        assert_in_range(g.bytes, g.count * 2 * sizeof(to), g.count * (2 * sizeof(to) + 1));
+        assert_true(g.bytes <= GAPS_BYTES_MAX);
+    }
+    gaps_clear(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_gap_never_holds_a_row_however_they_are_noted_and_cut),
         cmocka_unit_test(a_range_overlaps_a_gap_if_they_share_a_key),
+        cmocka_unit_test(gaps_between_long_keys_are_noted_within_a_bound_of_bytes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
