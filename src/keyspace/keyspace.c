@@ -169,6 +169,11 @@ void keyspace_delete_spans(struct keyspace *k, bool does)
     k->deletes_spans = does;
 }
 
+void keyspace_split_long_rows(struct keyspace *k, bool does)
+{
+    k->splits_long_rows = does;
+}
+
 /* --- position and time ----------------------------------------------------------------------- */
 
 struct applied keyspace_applied(const struct keyspace *k)

@@ -66,7 +66,7 @@ struct keyspace {
     struct read_keys *read_keys; /* NULL: they are not listed */
     bool notes_use, counts_lookups;
     struct key_lookups lookups;
-    bool writes_short_rows, deletes_spans;
+    bool writes_short_rows, deletes_spans, splits_long_rows;
 
     const struct missing_rows *probe; /* from object_probe_begin() to its end; else NULL */
     struct queue_watch queue_watch;

@@ -25,7 +25,9 @@
 enum { ROOT = 0, NEXT_ID = 8, HEIGHT = 16, FIELDS_SIZE = 17 };
 
 #define NODE_ID_SIZE 8
-#define LOWER_MAX 256 /* bytes of a bound; rows that need longer ones stay in one block */
+/* Bytes of a bound. Rows that need a longer one stay in one block: for good, or with
+ * keyspace_split_long_rows() until it has as many rows as the bound has bytes. */
+#define LOWER_MAX 256
 #define HEIGHT_MAX 16 /* of nodes that are half full: 2^80 blocks */
 
 struct entry {
@@ -262,6 +264,7 @@ static uint64_t find_split(struct object *o, struct bytes lower, uint64_t count,
     struct object_cursor cursor;
     struct bytes subkey, nothing;
     uint64_t index = 0, split = 0;
+    const uint64_t bound_max = o->keyspace->splits_long_rows ? count : LOWER_MAX;
     object_seek(o, &cursor, SPACE_SCORE, lower, FORWARD);
     for (; split == 0 && index < count && object_next(&cursor, &subkey, &nothing); index++) {
         if (index >= count / 2) {
@@ -271,7 +274,7 @@ static uint64_t find_split(struct object *o, struct bytes lower, uint64_t count,
                    bytes_data(before)[common] == bytes_data(subkey)[common])
                 common++;
             CHECK(common < subkey.size); /* it is behind the one before */
-            if (common < LOWER_MAX) {
+            if (common < bound_max) {
                 split = index;
                 subkey.size = common + 1;
             }
@@ -432,7 +435,7 @@ bool object_probe_fences(struct object *zset, struct bytes score, struct bytes m
     CHECK(score.size == SCORE_SIZE);
     if (!has_fences(zset))
         return true;
-    uint8_t subkey[LOWER_MAX], id[NODE_ID_SIZE]; /* no bound is longer */
+    uint8_t subkey[LOWER_MAX], id[NODE_ID_SIZE]; /* a longer bound may lead to another leaf */
     const size_t size = MIN(SCORE_SIZE + member.size, sizeof(subkey));
     memcpy(subkey, score.data, SCORE_SIZE);
     if (member.size > 0)

@@ -135,6 +135,7 @@ static void take_level(struct machine *m, struct bytes config)
               m->level, m->options.level_max);
     keyspace_write_short_rows(m->keyspace, m->level >= FEATURE_LEVEL_SHORT_ROWS);
     keyspace_delete_spans(m->keyspace, m->level >= FEATURE_LEVEL_SPANS);
+    keyspace_split_long_rows(m->keyspace, m->level >= FEATURE_LEVEL_LONG_FENCES);
 }
 
 void machine_reload(struct machine *m)

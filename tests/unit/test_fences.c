@@ -297,6 +297,37 @@ static void a_moving_window_leaves_no_fences_behind(void **state)
     free(m);
 }
 
+static uint64_t rows_touched_by_long_names(bool splits, uint32_t count)
+{
+    struct model *m = xmalloc(sizeof(*m));
+    struct object o;
+    *m = (struct model){.name_size = LONG_MEMBER, .score_limit = 1};
+    memset(m->scores, 0xff, sizeof(m->scores));
+    prng_seed(&m->prng, 1);
+    world_init(&m->w, 64 << 20);
+    keyspace_split_long_rows(m->w.k, splits);
+    world_begin(&m->w, 1);
+    assert_false(open_set(m, &o));
+    object_create(&o, TYPE_ZSET, ENCODING_SKIPLIST);
+    for (uint32_t number = 0; number < count; number++)
+        put(m, &o, number, 0);
+    object_save(&o);
+    object_close(&o);
+    world_end(&m->w);
+    const uint64_t touched = keyspace_touched(m->w.k);
+    check_ranks(m, 97);
+    world_clear(&m->w);
+    free(m);
+    return touched;
+}
+
+static void names_that_differ_late_cost_the_same_each_once_that_is_allowed(void **state)
+{
+    (void)state;
+    assert_in_range(rows_touched_by_long_names(true, 32000), 32000, 5 * 32000);
+    assert_int_equal(rows_touched_by_long_names(false, 800), 800 + 512 + 640 + 768);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -304,6 +335,7 @@ int main(void)
         cmocka_unit_test(fences_do_not_depend_on_the_cache),
         cmocka_unit_test(names_that_differ_late_are_counted_too),
         cmocka_unit_test(a_moving_window_leaves_no_fences_behind),
+        cmocka_unit_test(names_that_differ_late_cost_the_same_each_once_that_is_allowed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
