@@ -51,7 +51,7 @@ const uint8_t *keyspace_hash_key(const struct keyspace *k);
 void keyspace_write_short_rows(struct keyspace *k, bool does);
 /* Whether object_span.h is in force. */
 void keyspace_delete_spans(struct keyspace *k, bool does);
-/* Whether fences may stand between members that have a score and a long prefix in common. */
+/* Whether long members of sorted sets get smaller blocks and longer bounds (object_fences.c). */
 void keyspace_split_long_rows(struct keyspace *k, bool does);
 
 /* --- the applied position and the clock ------------------------------------------------------ */

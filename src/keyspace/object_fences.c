@@ -17,7 +17,7 @@
  * little-endian but for ids in keys.
  *
  * The root, its height and the next id are fields of the meta row; a set without them has no fences
- * (it never had FENCE_BLOCK_MAX members in rows). Blocks are not merged, but vanish when empty: a
+ * (its rows never filled a block). Blocks are not merged, but vanish when empty: a
  * tree has never more blocks than its set has members. */
 
 #include "keyspace/object_rows.h"
@@ -25,9 +25,11 @@
 enum { ROOT = 0, NEXT_ID = 8, HEIGHT = 16, FIELDS_SIZE = 17 };
 
 #define NODE_ID_SIZE 8
-/* Bytes of a bound. Rows that need a longer one stay in one block: for good, or with
- * keyspace_split_long_rows() until it has as many rows as the bound has bytes. */
-#define LOWER_MAX 256
+#define LOWER_MAX 256 /* bytes of a bound; rows that need longer ones stay in one block */
+/* With keyspace_split_long_rows(): that limit, and the bytes of rows at which a block is split. */
+#define LONG_LOWER_MAX ((size_t)64 << 10)
+#define LONG_BLOCK_BYTES ((size_t)128 << 10)
+#define LONG_BLOCK_MIN 16 /* rows */
 #define HEIGHT_MAX 16 /* of nodes that are half full: 2^80 blocks */
 
 struct entry {
@@ -264,7 +266,7 @@ static uint64_t find_split(struct object *o, struct bytes lower, uint64_t count,
     struct object_cursor cursor;
     struct bytes subkey, nothing;
     uint64_t index = 0, split = 0;
-    const uint64_t bound_max = o->keyspace->splits_long_rows ? count : LOWER_MAX;
+    const size_t bound_max = o->keyspace->splits_long_rows ? LONG_LOWER_MAX : LOWER_MAX;
     object_seek(o, &cursor, SPACE_SCORE, lower, FORWARD);
     for (; split == 0 && index < count && object_next(&cursor, &subkey, &nothing); index++) {
         if (index >= count / 2) {
@@ -386,17 +388,28 @@ static void plant(struct object *o)
     store_node(o, root_of(o), &root, 0, 1);
 }
 
+/* How many rows like this one fill a block. */
+static uint64_t block_rows(const struct object *o, struct bytes subkey)
+{
+    uint64_t rows = FENCE_BLOCK_MAX;
+    while (o->keyspace->splits_long_rows && rows > LONG_BLOCK_MIN &&
+           rows * subkey.size > LONG_BLOCK_BYTES)
+        rows /= 2;
+    return rows;
+}
+
 void fences_put(struct object *o, struct bytes subkey)
 {
+    const uint64_t full = block_rows(o, subkey);
     if (!has_fences(o)) {
-        if (o->count < FENCE_BLOCK_MAX)
+        if (o->count < full)
             return;
         plant(o);
     }
     struct path p;
     descend(o, subkey, false, &p);
     const uint64_t elements = count_on_path(o, &p, 1);
-    if (elements < FENCE_BLOCK_MAX || elements % (FENCE_BLOCK_MAX / 4) != 0)
+    if (elements % (elements < FENCE_BLOCK_MAX ? full : FENCE_BLOCK_MAX / 4) != 0)
         return;
     struct buf bound = {0};
     const uint64_t left = find_split(o, p.lower, elements, &bound);

@@ -221,6 +221,7 @@ static uint64_t random_run(uint64_t seed, size_t name_size, int score_limit, siz
     prng_seed(&m->prng, seed);
     world_init(&m->w, cache_bytes);
     for (int i = 0; i < 240; i++) {
+        keyspace_split_long_rows(m->w.k, i >= 160); /* as after an upgrade */
         if (i % 120 == 119) {
             for (int from = 0; m->count > 0; from++)
                 cut(m);
@@ -257,7 +258,7 @@ static void fences_do_not_depend_on_the_cache(void **state)
     assert_int_equal(random_run(9, 8, SCORES, 0), digest);
 }
 
-/* No short bound tells them apart, so members of one score are one block. */
+/* No short bound tells them apart, so members of one score are one block at first. */
 static void names_that_differ_late_are_counted_too(void **state)
 {
     (void)state;
@@ -316,6 +317,15 @@ static uint64_t rows_touched_by_long_names(bool splits, uint32_t count)
     world_end(&m->w);
     const uint64_t touched = keyspace_touched(m->w.k);
     check_ranks(m, 97);
+    assert_true(open_set(m, &o));
+    for (uint64_t index = 0; splits && index < 1000; index++) {
+        struct object_cursor cursor;
+        keyspace_set_touched(m->w.k, 0);
+        object_seek_index(&o, &cursor, SPACE_SCORE, index, FORWARD);
+        object_cursor_close(&cursor);
+        assert_true(keyspace_touched(m->w.k) * LONG_MEMBER <= 128 << 10);
+    }
+    object_close(&o);
     world_clear(&m->w);
     free(m);
     return touched;
