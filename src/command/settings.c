@@ -436,13 +436,14 @@ bool settings_evict_timed(const struct settings *s)
     return s->maxmemory_policy <= POLICY_VOLATILE_TTL;
 }
 
-bool settings_are_full(const struct settings *s, const struct keyspace *k)
+bool settings_are_full(const struct settings *s, struct keyspace *k)
 {
     if (!keyspace_is_full(k, s->maxmemory))
         return false;
     const uint64_t used = keyspace_used_bytes(k);
     return !settings_evict(s) || !evict_can(k, settings_evict_timed(s)) ||
-           (used > s->maxmemory && used - s->maxmemory > EVICTION_LAG_MAX);
+           (used > s->maxmemory && used - s->maxmemory > EVICTION_LAG_MAX &&
+            used - EVICTION_LAG_MAX > evict_overfull_bytes(k));
 }
 
 bool setting_row_is_sound(struct bytes name, struct bytes value)

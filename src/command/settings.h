@@ -83,7 +83,7 @@ bool settings_evict_timed(const struct settings *s); /* only keys with a deadlin
 /* What is evicted is still in the log while others write: they may go so far beyond maxmemory. */
 #define EVICTION_LAG_MAX ((uint64_t)256 << 20)
 /* Whether commands that add data are refused now: beyond maxmemory, and nothing can be evicted. */
-bool settings_are_full(const struct settings *s, const struct keyspace *k);
+bool settings_are_full(const struct settings *s, struct keyspace *k);
 
 /* Why parse() refuses value, as CONFIG SET says it behind "(... argument 'x') - ". */
 const char *setting_refusal(const struct setting *s, struct bytes value);

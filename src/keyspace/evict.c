@@ -21,6 +21,7 @@
 #define FEW_DEADLINES 8 /* one key of so many: the index is the shorter way */
 /* Hashes with deadlines of fields. More could hide all keys from a look at the index's front. */
 #define TIMED_MAX (ROWS_MAX / 4)
+#define OVERFULL_ROW "overfull"
 
 struct candidate {
     uint64_t warmth; /* the lowest goes first */
@@ -343,4 +344,29 @@ bool evict_key(struct keyspace *k, const struct evict_name *name, uint32_t *sele
         object_delete(&o);
     object_close(&o);
     return is_same;
+}
+
+uint64_t evict_overfull_bytes(struct keyspace *k)
+{
+    struct bytes row;
+    if (!keyspace_system_get(k, BYTES(OVERFULL_ROW), &row))
+        return 0;
+    CHECK(row.size == sizeof(uint64_t));
+    return get_le64(row.data);
+}
+
+void evict_note_limit(struct keyspace *k, uint64_t maxmemory)
+{
+    uint8_t used[sizeof(uint64_t)];
+    put_le64(used, keyspace_used_bytes(k));
+    if (keyspace_is_full(k, maxmemory))
+        keyspace_system_put(k, BYTES(OVERFULL_ROW), bytes_of(used, sizeof(used)));
+    else
+        keyspace_system_del(k, BYTES(OVERFULL_ROW));
+}
+
+void evict_note_progress(struct keyspace *k, uint64_t maxmemory)
+{
+    if (keyspace_used_bytes(k) < evict_overfull_bytes(k))
+        evict_note_limit(k, maxmemory);
 }

@@ -61,4 +61,12 @@ static inline struct evict_name evict_read_name(struct reader *names)
 /* Deletes the key, if it is as it was when it was chosen; *selected: its database (0 .. 15). */
 bool evict_key(struct keyspace *k, const struct evict_name *name, uint32_t *selected);
 
+/* What is too much because a setting changed is no sign that eviction falls behind the writes. So
+ * the row "S" "overfull" holds the used bytes:8 of that moment, and then the least since, until
+ * they are within maxmemory. In apply: after such a change, and after each eviction. */
+void evict_note_limit(struct keyspace *k, uint64_t maxmemory);
+void evict_note_progress(struct keyspace *k, uint64_t maxmemory);
+/* Those bytes; 0: there is no such row. */
+uint64_t evict_overfull_bytes(struct keyspace *k);
+
 #endif

@@ -207,6 +207,7 @@ static void run_evict(const struct machine *m, struct exec *x, const struct requ
         if (evict_key(x->keyspace, &name, &db))
             key_event(x, EVENT_EVICTED, "evicted", db, name.name);
     }
+    evict_note_progress(x->keyspace, x->settings->maxmemory);
     tell_expired(x);
 }
 
@@ -248,6 +249,10 @@ static void run_setting(struct exec *x, const struct request *r)
         refuse_setting(x, setting_find(BYTES("databases")), "their number can only grow");
         return;
     }
+    const bool has_new_limit = tried.maxmemory != x->settings->maxmemory ||
+                               tried.maxmemory_policy != x->settings->maxmemory_policy;
+    if (has_new_limit && x->level >= FEATURE_LEVEL_OVERFULL)
+        evict_note_limit(x->keyspace, tried.maxmemory);
     for (uint32_t i = 0; i < r->arg_count; i += 2)
         set_setting(x, setting_find(r->args[i])->name, r->args[i + 1]);
     keyspace_set_database_count(x->keyspace, (uint32_t)tried.databases);

@@ -154,6 +154,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_INSERT_PRICED 15 /* table.insert() before index 1 */
 #define FEATURE_LEVEL_PORTS_TOLD 16 /* RELAYED_PORTS */
 #define FEATURE_LEVEL_USES_TOLD 17 /* RELAYED_USES */
+#define FEATURE_LEVEL_OVERFULL 17 /* evict_note_limit() */
 #define FEATURE_LEVEL_LONG_FENCES 17 /* keyspace_split_long_rows() */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 

@@ -43,6 +43,8 @@ static bool system_row_is_sound(struct machine_seen *s, struct bytes name, struc
         return follow_decode(value, &follow);
     if (bytes_equal(name, BYTES("import")))
         return value.size == IMPORT_ROW_SIZE;
+    if (bytes_equal(name, BYTES("overfull")))
+        return value.size == sizeof(uint64_t);
     if (bytes_equal(name, BYTES("replays")))
         return replays_row_fits(value);
     if (bytes_equal(name, BYTES("scripts")))

@@ -834,6 +834,31 @@ static void a_scan_in_an_entry_walks_all_slots(void **state)
     world_clear(&w);
 }
 
+static void writes_go_on_after_maxmemory_was_lowered_by_much(void **state)
+{
+    (void)state;
+    const struct bytes none = BYTES("");
+    const struct request evict = {.kind = REQ_EVICT, .args = &none, .arg_count = 1};
+    struct world w;
+    world_init(&w, 1 << 20);
+    world_raise_level(&w, FEATURE_LEVEL_OVERFULL - 1);
+    assert_string_equal(run(&w, "SETRANGE a 400000000 x"), ":400000001\r\n");
+    set_settings(&w, "maxmemory 2mb maxmemory-policy allkeys-lru");
+    assert_memory_equal(run(&w, "SET b v"), "-OOM", 4);
+    world_raise_level(&w, FEATURE_LEVEL_OVERFULL);
+    set_settings(&w, "maxmemory 1mb");
+    assert_string_equal(run(&w, "SETRANGE b 300000000 x"), ":300000001\r\n");
+    assert_memory_equal(run(&w, "SET c v"), "-OOM", 4); /* writes have gained too much */
+    run(&w, "DEL a");
+    apply_request_of(&w, &evict);
+    assert_int_equal(evict_overfull_bytes(w.k), keyspace_used_bytes(w.k));
+    assert_string_equal(run(&w, "SET c v"), "+OK\r\n");
+    run(&w, "DEL b");
+    apply_request_of(&w, &evict);
+    assert_int_equal(evict_overfull_bytes(w.k), 0);
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -871,6 +896,7 @@ int main(void)
         cmocka_unit_test(a_skipped_entry_is_refused_to_its_clients_and_passed),
         cmocka_unit_test(the_newest_configuration_is_kept),
         cmocka_unit_test(a_scan_in_an_entry_walks_all_slots),
+        cmocka_unit_test(writes_go_on_after_maxmemory_was_lowered_by_much),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
