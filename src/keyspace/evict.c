@@ -92,14 +92,6 @@ bool evict_can(const struct keyspace *k, bool needs_deadline)
 
 /* --- the look --------------------------------------------------------------------------------- */
 
-/* The index leads to it before its own deadline. */
-static bool has_earlier_field(const struct meta *m)
-{
-    const bool is_timed = m->type == TYPE_HASH && m->fields.size > 0;
-    const uint64_t earliest = is_timed ? get_le64(m->fields.data) : 0;
-    return earliest != 0 && earliest < m->deadline;
-}
-
 static void note(struct evictor *e, struct keyspace *k, struct evict_rule rule, struct bytes key,
                  struct bytes value)
 {
@@ -121,7 +113,7 @@ static void note(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
     };
     buf_append_bytes(&e->rows, key);
     buf_append_bytes(&e->rows, value);
-    if (!e->is_from_front || !has_earlier_field(&m))
+    if (!e->is_from_front || meta_due(&m) == m.deadline) /* else a field has led to it */
         e->seen_bytes += m.size_bytes;
 }
 
