@@ -275,14 +275,20 @@ void key_sizes_store(struct keyspace *k)
         store_slots(k);
 }
 
-static bool load_sizes(struct keyspace *k)
+/* *r: behind the row's applied index. false: there is no row of this state's index. */
+static bool open_row(struct keyspace *k, struct bytes key, struct reader *r)
 {
     struct bytes row;
-    struct reader r;
-    if (!cache_get(k->cache, BYTES(SIZES_ROW), &row))
+    if (!cache_get(k->cache, key, &row))
         return false;
-    reader_init(&r, row);
-    if (reader_le64(&r) != k->applied.index || reader_left(&r) % 16 != 0)
+    reader_init(r, row);
+    return reader_le64(r) == k->applied.index;
+}
+
+static bool load_sizes(struct keyspace *k)
+{
+    struct reader r;
+    if (!open_row(k, BYTES(SIZES_ROW), &r) || reader_left(&r) % 16 != 0)
         return false;
     while (reader_left(&r) > 0) {
         const uint32_t number = reader_le32(&r), c = reader_le32(&r);
@@ -300,10 +306,7 @@ static bool load_slots(struct keyspace *k)
 {
     struct bytes row;
     struct reader head;
-    if (!cache_get(k->cache, BYTES(SLOTS_ROW), &row))
-        return false;
-    reader_init(&head, row);
-    if (reader_le64(&head) != k->applied.index)
+    if (!open_row(k, BYTES(SLOTS_ROW), &head))
         return false;
     for (uint32_t db = 0; db < keyspace_database_count(k); db++) {
         const __uint128_t low = reader_le64(&head), high = reader_le64(&head);

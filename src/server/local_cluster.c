@@ -151,8 +151,7 @@ static uint64_t walk_slot(struct server *s, uint64_t slot, uint64_t max, struct 
     while (count < max && key_cursor_next(&cursor, &name, &position, &type) &&
            position >> KEYSPACE_SLOT_SHIFT == slot) {
         count++;
-        buf_append_le32(names, (uint32_t)name.size);
-        buf_append_bytes(names, name);
+        buf_append_sized(names, name);
     }
     key_cursor_close(&cursor);
     keyspace_look_end(k, has_begun);
@@ -204,10 +203,8 @@ static void get_keys(struct server *s, struct exec *x)
     struct reader r;
     reader_init(&r, buf_bytes(&names));
     reply_array(x, count);
-    for (uint64_t i = 0; i < count; i++) {
-        const uint32_t size = reader_le32(&r);
-        reply_bulk(x, reader_bytes(&r, size));
-    }
+    for (uint64_t i = 0; i < count; i++)
+        reply_bulk(x, reader_sized(&r));
     buf_clear(&names);
 }
 
