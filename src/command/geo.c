@@ -1,16 +1,15 @@
 /* geo.c -- places: sorted sets whose scores are numbers of places (geohash.h).
  *
- * Distances on the read path come of libm; where a row may come of them, in a log entry, of
- * functions that all nodes compute alike, which take 12 us for each place: of those that are stored
- * with their distance, or chosen by it, and of those near the border. */
+ * Distances come of libm. In a log entry all nodes must get the same result, so exact functions
+ * decide (20 us a place) wherever libm's last bits could: at the border, between places that are
+ * equally far, in a last digit, and for distances that are stored. */
 
 #include <math.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/panic.h"
-#include "command/geohash.h"
+#include "command/geo_order.h"
 #include "command/long_read.h"
 #include "command/room.h"
 #include "command/table.h"
@@ -77,12 +76,13 @@ static void reply_point(struct exec *x, struct geo_point p)
     reply_double_plain(x, p.latitude);
 }
 
-/* With four digits behind the point, as a bulk in RESP3 too. distance: not negative. */
-static void reply_distance(struct exec *x, double distance)
+/* With four digits behind the point, as a bulk in RESP3 too. */
+static void reply_distance(struct exec *x, struct geo_point a, struct geo_point b, double unit)
 {
     char text[DISTANCE_TEXT_SIZE];
-    const int64_t parts = llrint(distance * 10000);
-    snprintf(text, sizeof(text), "%" PRId64 ".%04" PRId64, parts / 10000, parts % 10000);
+    const int64_t parts = geo_rounded(math_of(x), a, b, unit);
+    snprintf(text, sizeof(text), "%" PRId64 ".%04" PRId64, parts / GEO_UNIT_PARTS,
+             parts % GEO_UNIT_PARTS);
     reply_bulk_string(x, text);
 }
 
@@ -129,7 +129,7 @@ static void geodist(struct exec *x)
         !open_key_or_null(x, 1, TYPE_ZSET, &zset))
         return;
     if (point_of_member(&zset, x->args[2], &a) && point_of_member(&zset, x->args[3], &b))
-        reply_distance(x, geo_distance(math_of(x), a, b) / unit);
+        reply_distance(x, a, b, unit);
     else
         reply_null(x);
     object_close(&zset);
@@ -182,13 +182,6 @@ struct variant {
     const char *event;
 };
 
-struct place {
-    struct bytes member; /* memory of the request */
-    struct geo_point point;
-    double score, distance; /* metres */
-    size_t ordinal;         /* as they were found */
-};
-
 struct search {
     const struct variant *variant;
     struct object zset;
@@ -200,7 +193,7 @@ struct search {
     bool any;
     uint32_t store; /* argument; 0: none */
     bool store_distance;
-    struct place *at;
+    struct geo_place *at;
     size_t count, capacity;
     uint64_t walked; /* members, found or not */
 };
@@ -383,16 +376,16 @@ static bool parse_search(struct exec *x, struct search *s)
 
 /* --- searches: places ------------------------------------------------------------------------- */
 
-static void list_place(struct exec *x, struct search *s, const struct place *found)
+static void list_place(struct exec *x, struct search *s, const struct geo_place *found)
 {
     if (s->count == s->capacity) {
-        const struct place *old = s->at;
+        const struct geo_place *old = s->at;
         s->capacity = MAX(s->capacity * 2, (size_t)64);
         s->at = arena_alloc(x->arena, s->capacity * sizeof(*s->at));
         if (s->count > 0)
             memcpy(s->at, old, s->count * sizeof(*s->at));
     }
-    struct place *place = &s->at[s->count];
+    struct geo_place *place = &s->at[s->count];
     *place = *found;
     place->member = room_copy(x, found->member);
     place->ordinal = s->count++;
@@ -404,40 +397,29 @@ static bool is_complete(const struct search *s)
     return s->any && s->count >= (uint64_t)s->limit;
 }
 
+/* Of COUNT without ANY or an order, the nearest are meant. */
+static bool is_sorted(const struct search *s)
+{
+    return (s->limit > 0 && !s->any) ||
+           (s->order != AS_FOUND && (s->store == 0 || s->store_distance));
+}
+
 static void find_in_range(struct exec *x, struct search *s, const struct geo_range *range)
 {
     const struct geo_math *m = math_of(x);
-    const bool wants_distance = s->store == 0 || s->store_distance || (s->limit > 0 && !s->any);
     const struct zset_range scores = {.by = ZSET_BY_SCORE, .low.score = range->low,
                                       .high = {.score = range->high, .open = true}};
     struct zset_walk w;
     zset_walk_begin(&w, &s->zset, &scores, FORWARD);
     while (!is_complete(s) && !room_is_over(x) &&
            !long_read_takes_rest(x, &s->zset, s->walked++) && zset_walk_next(&w)) {
-        struct place p = {.member = w.member, .point = geo_point_of(w.score), .score = w.score};
-        if (geo_within(m, &s->shape, p.point, wants_distance ? &p.distance : NULL))
+        struct geo_place p = {.member = w.member, .point = geo_point_of(w.score), .score = w.score};
+        if (geo_within(m, &s->shape, p.point, is_sorted(s) ? &p.distance : NULL))
             list_place(x, s, &p);
     }
     zset_walk_end(&w);
 }
 
-static int compare_places(const void *a, const void *b)
-{
-    const struct place *left = a, *right = b;
-    if (left->distance != right->distance)
-        return left->distance < right->distance ? -1 : 1;
-    return left->ordinal < right->ordinal ? -1 : 1;
-}
-
-static int compare_places_backward(const void *a, const void *b)
-{
-    const struct place *left = a, *right = b;
-    if (left->distance != right->distance)
-        return left->distance > right->distance ? -1 : 1;
-    return left->ordinal < right->ordinal ? -1 : 1;
-}
-
-/* Of COUNT without ANY or an order, the nearest are meant. */
 static void find_places(struct exec *x, struct search *s)
 {
     struct geo_range ranges[GEO_RANGES_MAX];
@@ -448,13 +430,15 @@ static void find_places(struct exec *x, struct search *s)
         find_in_range(x, s, &ranges[i]);
     if (x->is_taken)
         s->count = 0;
-    if (s->order == AS_FOUND && s->limit > 0 && !s->any)
-        s->order = NEAREST_FIRST;
-    if (s->order != AS_FOUND && s->count > 1)
-        qsort(s->at, s->count, sizeof(*s->at),
-              s->order == NEAREST_FIRST ? compare_places : compare_places_backward);
-    if (s->limit > 0)
-        s->count = MIN(s->count, (uint64_t)s->limit);
+    const struct geo_order order = {
+        .math = math_of(x),
+        .center = s->shape.center,
+        .is_farthest_first = s->order == FARTHEST_FIRST,
+        .wanted = s->limit > 0 ? MIN(s->count, (uint64_t)s->limit) : s->count,
+    };
+    if (is_sorted(s))
+        geo_sort(&order, s->at, s->count);
+    s->count = order.wanted;
 }
 
 /* --- searches: results ------------------------------------------------------------------------ */
@@ -464,12 +448,12 @@ static void reply_places(struct exec *x, const struct search *s)
     const size_t options = (size_t)s->with_distance + s->with_hash + s->with_point;
     reply_array(x, s->count);
     for (size_t i = 0; i < s->count; i++) {
-        const struct place *p = &s->at[i];
+        const struct geo_place *p = &s->at[i];
         if (options > 0)
             reply_array(x, options + 1);
         reply_bulk(x, p->member);
         if (s->with_distance)
-            reply_distance(x, p->distance / s->shape.unit);
+            reply_distance(x, s->shape.center, p->point, s->shape.unit);
         if (s->with_hash)
             reply_int64(x, (int64_t)p->score);
         if (s->with_point)
@@ -487,8 +471,11 @@ static void store_places(struct exec *x, const struct search *s)
     if (s->count > 0) {
         zset_replace(x, &to);
         for (size_t i = 0; i < s->count && !room_is_over(x); i++) {
-            const struct place *p = &s->at[i];
-            zset_put(x, &to, p->member, s->store_distance ? p->distance / s->shape.unit : p->score);
+            const struct geo_place *p = &s->at[i];
+            double score = p->score;
+            if (s->store_distance)
+                score = geo_distance(math_of(x), s->shape.center, p->point) / s->shape.unit;
+            zset_put(x, &to, p->member, score);
         }
         changed(x, &to, EVENT_ZSET, s->variant->event);
     } else if (to.type != TYPE_NONE) {

@@ -12,11 +12,12 @@
 #define EARTH_RADIUS 6372797.560856 /* mean, WGS 84 */
 #define MERCATOR_MAX 20037726.37    /* half of the map's width in metres */
 
-/* Metres that a distance by libm may be off, and more: a few units in the last place are
- * nanometres, but on the other side of the earth, where the arcsine is steep, a decimetre. Who is
- * farther from the border is on the same side of it by any libm. */
-#define LIBM_OFF 10.0
-
+/* What a distance by libm may be off. Its terms are all positive, so their errors just add up: this
+ * allows each function 5,000 units in the last place, where glibc has one. But on the other side
+ * of the earth the arcsine is steep, and one unit makes a decimetre. */
+#define DOUBT_PART 1e-11
+#define STEEP_FROM 15e6 /* metres, as the next */
+#define STEEP_DOUBT 10.0
 #define LONGITUDES UINT64_C(0xaaaaaaaaaaaaaaaa)
 #define LATITUDES UINT64_C(0x5555555555555555)
 
@@ -162,6 +163,22 @@ double geo_distance(const struct geo_math *m, struct geo_point a, struct geo_poi
     return 2.0 * EARTH_RADIUS * m->asin(fmin(sqrt(h), 1)); /* rounded above 1 there is no arcsine */
 }
 
+double geo_doubt(const struct geo_math *m, double metres)
+{
+    if (m == &geo_math_local)
+        return 0;
+    return metres < STEEP_FROM ? metres * DOUBT_PART : STEEP_DOUBT;
+}
+
+int64_t geo_rounded(const struct geo_math *m, struct geo_point a, struct geo_point b, double unit)
+{
+    const double near = geo_distance(&geo_math_local, a, b), doubt = geo_doubt(m, near);
+    const int64_t parts = llrint((near - doubt) / unit * GEO_UNIT_PARTS);
+    if (parts == llrint((near + doubt) / unit * GEO_UNIT_PARTS))
+        return parts;
+    return llrint(geo_distance(m, a, b) / unit * GEO_UNIT_PARTS);
+}
+
 /* What is compared with the shape's half, and that: of a circle all of the distance. */
 static double across(const struct geo_math *m, const struct geo_shape *s, struct geo_point p,
                      double *most)
@@ -198,23 +215,19 @@ bool geo_within(const struct geo_math *m, const struct geo_shape *s, struct geo_
     if (s->vertex_count > 0) {
         const bool is_inside = polygon_has(s, p);
         if (is_inside && distance != NULL)
-            *distance = geo_distance(m, s->center, p);
+            *distance = geo_distance(&geo_math_local, s->center, p);
         return is_inside;
     }
-    if (s->is_box && north_distance(p.latitude, s->center.latitude) > s->height * s->unit / 2)
+    const double north = north_distance(p.latitude, s->center.latitude);
+    if (north > (s->is_box ? s->height * s->unit / 2 : s->radius * s->unit + STEEP_DOUBT))
         return false;
-    if (m == &geo_math_exact) {
-        const double near = across(&geo_math_local, s, p, &most);
-        if (near > most + LIBM_OFF)
-            return false;
-        if (near < most - LIBM_OFF && distance == NULL)
-            return true;
-    }
-    const double exact = across(m, s, p, &most);
-    if (exact > most)
+    const double near = across(&geo_math_local, s, p, &most);
+    const bool is_open = fabs(near - most) < geo_doubt(m, near);
+    const double decisive = is_open ? across(m, s, p, &most) : near;
+    if (decisive > most)
         return false;
     if (distance != NULL)
-        *distance = s->is_box ? geo_distance(m, s->center, p) : exact;
+        *distance = s->is_box ? geo_distance(&geo_math_local, s->center, p) : near;
     return true;
 }
 

@@ -21,6 +21,7 @@
 #define GEO_LONGITUDE_MAX 180.0
 #define GEO_LATITUDE_MAX 85.05112878 /* of the square map; no number is beyond */
 #define GEO_TEXT_SIZE 11
+#define GEO_UNIT_PARTS 10000 /* a distance is told in */
 
 struct geo_point {
     double longitude, latitude; /* degrees */
@@ -46,6 +47,10 @@ void geo_text(struct geo_point p, char text[static GEO_TEXT_SIZE]);
 
 /* In metres. */
 double geo_distance(const struct geo_math *m, struct geo_point a, struct geo_point b);
+/* More than a distance by any libm differs from that by m; it does not fall with the distance. */
+double geo_doubt(const struct geo_math *m, double metres);
+/* The distance by m in parts of a unit of so many metres; nearly as quick as by libm. */
+int64_t geo_rounded(const struct geo_math *m, struct geo_point a, struct geo_point b, double unit);
 
 /* A circle, a box, or, with vertices, a polygon on the flat map. */
 struct geo_shape {
@@ -62,9 +67,8 @@ struct geo_shape {
  * lie outside of what they span on the map, and off the map. */
 void geo_make_polygon(const struct geo_math *m, struct geo_shape *s);
 
-/* Whether p lies within; then *distance from the center, in metres. By exact math too, a place is
- * first looked at by libm, which tells it unless it is near the border; so without a distance
- * (NULL) it is nearly as quick. */
+/* Whether p lies within by m, which is asked only near the border. Then *distance, unless NULL,
+ * is that from the center by libm, in metres. */
 bool geo_within(const struct geo_math *m, const struct geo_shape *s, struct geo_point p,
                 double *distance);
 

@@ -18,7 +18,7 @@ libcommand_a_SOURCES += %D%/hash.h %D%/hash_expire.c
 libcommand_a_SOURCES += %D%/string_if.c %D%/counter_bounded.c
 libcommand_a_SOURCES += %D%/array.h %D%/array.c %D%/array_rows.c %D%/array_range.c \
 	%D%/array_ring.c %D%/array_search.c %D%/regex.h %D%/regex.c %D%/rdb_array.c
-libcommand_a_SOURCES += %D%/geohash.h %D%/geohash.c
+libcommand_a_SOURCES += %D%/geohash.h %D%/geohash.c %D%/geo_order.h %D%/geo_order.c
 libcommand_a_SOURCES += %D%/stream.h %D%/stream_rows.c %D%/stream_trim.c %D%/long_read.h %D%/long_read.c \
 	%D%/rehearsal.h %D%/rehearsal.c %D%/stream_group.h \
 	%D%/stream_group_rows.c %D%/stream_group.c %D%/stream_info.c %D%/stream_pending.c \
@@ -64,6 +64,7 @@ tests_unit_test_list_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_geohash_SOURCES = tests/unit/test_geohash.c
 tests_unit_test_geohash_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_geohash_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=asin
 tests_unit_test_geohash_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_stream_SOURCES = tests/unit/test_stream.c $(COMMAND_WORLD)

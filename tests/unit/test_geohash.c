@@ -5,7 +5,15 @@
 #include <math.h>
 
 #include "base/prng.h"
-#include "command/geohash.h"
+#include "command/geo_order.h"
+
+/* A poor libm: its arcsine is some thousand units in the last place off. */
+double __real_asin(double x);
+double __wrap_asin(double x);
+double __wrap_asin(double x)
+{
+    return __real_asin(x) * (1 + 1e-12 * (fmod(x * 1e19, 7) - 3));
+}
 
 static struct geo_point any_point(struct prng *p)
 {
@@ -35,7 +43,7 @@ static void check(const struct geo_shape *s, struct geo_point p)
     assert_int_equal(geo_within(&geo_math_exact, s, p, NULL), is_in);
     assert_int_equal(geo_within(&geo_math_exact, s, p, &distance), is_in);
     if (is_in)
-        assert_true(distance == want);
+        assert_true(fabs(distance - want) <= geo_doubt(&geo_math_exact, distance) / 2);
 }
 
 static void a_quick_look_decides_as_exact_math_does(void **state)
@@ -125,12 +133,69 @@ static void the_cells_of_a_polygon_hold_what_is_in_it(void **state)
     assert_true(found > 10000);
 }
 
+/* The unit is chosen so that the distance lies between two last digits. */
+static void the_last_digit_is_that_of_exact_math(void **state)
+{
+    (void)state;
+    struct prng p;
+    int misled = 0;
+    prng_seed(&p, 7);
+    for (int i = 0; i < 1000; i++) {
+        const struct geo_point a = any_point(&p), b = any_point(&p);
+        const double exact = geo_distance(&geo_math_exact, a, b);
+        const double unit = i % 2 == 0 ? 1000 : exact * GEO_UNIT_PARTS / (i + 0.5);
+        const int64_t want = llrint(exact / unit * GEO_UNIT_PARTS);
+        assert_int_equal(geo_rounded(&geo_math_exact, a, b, unit), want);
+        misled += geo_rounded(&geo_math_local, a, b, unit) != want;
+    }
+    assert_true(misled > 100);
+}
+
+enum { GRID = 7, GRID_PLACES = 2 * GRID * GRID };
+
+/* Each point twice; those to the east and the west of the center are about equally far. */
+static void sort_grid(const struct geo_order *o, const struct geo_math *m, struct geo_place *places)
+{
+    for (int i = 0; i < GRID_PLACES; i++) {
+        const int east = i / 2 % GRID - GRID / 2, north = i / 2 / GRID - GRID / 2;
+        const struct geo_point p = {o->center.longitude + 0.3 * east,
+                                    o->center.latitude + 0.3 * north};
+        places[i] = (struct geo_place){.point = p, .score = east + GRID * north,
+                                       .distance = geo_distance(m, o->center, p),
+                                       .ordinal = (size_t)i};
+    }
+    geo_sort(o, places, GRID_PLACES);
+}
+
+static void places_come_in_the_order_of_exact_math(void **state)
+{
+    (void)state;
+    struct geo_place want[GRID_PLACES], rough[GRID_PLACES], got[GRID_PLACES];
+    struct prng p;
+    int misled = 0;
+    prng_seed(&p, 8);
+    for (size_t i = 0; i < 100; i++) {
+        struct geo_order o = {&geo_math_local, any_point(&p), i % 2 == 0, 1 + i % GRID_PLACES};
+        sort_grid(&o, &geo_math_exact, want);
+        sort_grid(&o, &geo_math_local, rough);
+        o.math = &geo_math_exact;
+        sort_grid(&o, &geo_math_local, got);
+        for (size_t n = 0; n < o.wanted; n++) {
+            assert_int_equal(got[n].ordinal, want[n].ordinal);
+            misled += rough[n].ordinal != want[n].ordinal;
+        }
+    }
+    assert_true(misled > 100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_quick_look_decides_as_exact_math_does),
         cmocka_unit_test(the_cells_of_a_polygon_hold_what_is_in_it),
         cmocka_unit_test(at_the_border_the_last_bit_counts),
+        cmocka_unit_test(the_last_digit_is_that_of_exact_math),
+        cmocka_unit_test(places_come_in_the_order_of_exact_math),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
