@@ -125,6 +125,18 @@ void buf_printf(struct buf *b, const char *format, ...)
     }
 }
 
+void buf_take(struct buf *b, struct buf *from)
+{
+    if (b->size > 0) {
+        buf_append_bytes(b, buf_bytes(from));
+        buf_clear(from);
+        return;
+    }
+    buf_clear(b);
+    *b = *from;
+    buf_init(from);
+}
+
 void buf_consume(struct buf *b, size_t size)
 {
     CHECK(size <= b->size);

@@ -87,6 +87,8 @@ void buf_append_be32(struct buf *b, uint32_t value);
 void buf_append_be64(struct buf *b, uint64_t value);
 void buf_append_sized(struct buf *b, struct bytes bytes); /* le32 size, bytes; reader_sized() */
 void buf_printf(struct buf *b, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Appends what from has, without a copy if b is empty, and clears from. */
+void buf_take(struct buf *b, struct buf *from);
 
 /* Drops size bytes from the front; amortized constant time per byte. */
 void buf_consume(struct buf *b, size_t size);

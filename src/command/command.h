@@ -114,7 +114,8 @@ struct exec {
     uint64_t long_rows;              /* from so many on a read is long (long_read.h); 0: never */
     struct long_read *long_read;     /* it was: what is left for a worker */
     bool is_taken;                   /* it was long: the rest of this run is of no matter */
-    bool is_in_worker;               /* this is that run */
+    bool is_in_worker;               /* this is that run, */
+    uint64_t worker_us, worker_size; /* which has taken so long, for a reply of so many bytes */
     struct rehearsal *rehearsal;     /* this run is one (rehearsal.h); or NULL */
     struct acl *acl;                 /* all users (acl_user.h); NULL: nobody asks for rights */
 };

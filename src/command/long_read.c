@@ -15,18 +15,31 @@
 /* Rows that are not flushed must be copied for the view. Where they are more than these and half
  * of all, the read is one of memory, and hardly takes longer than the copy. */
 #define DIRTY_ROWS 1024
+#define PARTS_MAX 16 /* each holds a view; further ones run in the data loop */
 
-struct long_read {
+/* One command. */
+struct part {
+    struct long_read *read;
     struct view *view;
     struct exec exec;
     struct settings settings;
     struct prng chance;
     struct arena arena;
+    size_t at; /* where its reply belongs in the frame */
+};
+
+struct long_read {
+    struct part *parts[PARTS_MAX];
+    uint32_t count;
+    bool is_transaction;
+    struct buf frame; /* what the transaction has replied in the data loop */
     struct buf out;
-    bool (*is_wanted)(void *context);
-    void *context;
+    struct reply reply; /* its limit, and the errors of all */
+    const struct long_read_worker *worker;
     bool is_given_up;
 };
+
+/* --- in the data loop ------------------------------------------------------------------------- */
 
 static struct view *view_of_keys(struct exec *x, size_t dirty_max)
 {
@@ -39,42 +52,51 @@ static struct view *view_of_keys(struct exec *x, size_t dirty_max)
     return view_open(x->keyspace, x->db, names, keys.count, dirty_max);
 }
 
-bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
+static bool is_long(const struct exec *x, uint64_t work)
 {
-    const uint64_t work = rows + bytes / ROW_BYTES;
-    if (x->is_taken)
-        return true;
-    if (x->long_rows == 0 || work < x->long_rows || x->in_script)
-        return false;
-    if (x->rehearsal != NULL)
-        return x->is_taken = true;
-    const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
-    struct view *view = view_of_keys(x, DIRTY_ROWS + (is_in_memory ? rows : work) / 2);
+    return x->long_rows > 0 && work >= x->long_rows && !x->in_script &&
+           (x->long_read == NULL || x->long_read->count < PARTS_MAX);
+}
+
+static bool add_part(struct exec *x, struct view *view)
+{
     if (view == NULL)
         return false;
-    struct long_read *r = xcalloc(1, sizeof(*r));
-    r->view = view;
-    r->settings = *x->settings;
-    arena_init(&r->arena);
-    struct bytes *args = arena_alloc(&r->arena, x->arg_count * sizeof(*args));
+    if (x->long_read == NULL)
+        x->long_read = xcalloc(1, sizeof(*x->long_read));
+    struct part *p = xcalloc(1, sizeof(*p));
+    p->read = x->long_read;
+    p->read->parts[p->read->count++] = p;
+    p->view = view;
+    p->settings = *x->settings;
+    arena_init(&p->arena);
+    struct bytes *args = arena_alloc(&p->arena, x->arg_count * sizeof(*args));
     for (uint32_t i = 0; i < x->arg_count; i++)
-        args[i] = arena_copy(&r->arena, x->args[i]);
-    r->exec = (struct exec){
-        .settings = &r->settings,
+        args[i] = arena_copy(&p->arena, x->args[i]);
+    p->exec = (struct exec){
+        .settings = &p->settings,
         .command = x->command,
         .args = args,
         .arg_count = x->arg_count,
         .db = x->db,
-        .chance = &r->chance,
-        .arena = &r->arena,
-        .reply = {.out = &r->out, .protocol = x->reply.protocol, .size_max = x->reply.size_max},
+        .chance = &p->chance,
+        .reply = {.out = &p->read->out, .protocol = x->reply.protocol},
         .level = x->level,
         .is_in_worker = true,
     };
-    prng_seed(&r->chance, prng_next(x->chance));
-    x->is_taken = true;
-    x->long_read = r;
-    return true;
+    prng_seed(&p->chance, prng_next(x->chance));
+    return x->is_taken = true;
+}
+
+bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
+{
+    const uint64_t work = rows + bytes / ROW_BYTES;
+    if (x->is_taken || !is_long(x, work))
+        return x->is_taken;
+    if (x->rehearsal != NULL)
+        return x->is_taken = true;
+    const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
+    return add_part(x, view_of_keys(x, DIRTY_ROWS + (is_in_memory ? rows : work) / 2));
 }
 
 bool long_read_takes_lookups(struct exec *x, uint64_t rows, uint64_t bytes)
@@ -100,54 +122,114 @@ bool long_read_takes_keys(struct exec *x, uint64_t count)
     return long_read_takes(x, MIN(count, keys), MIN(count, keys) * row_bytes);
 }
 
+void long_read_leave_out(struct exec *x, const struct reply *before, size_t size)
+{
+    x->long_read->parts[x->long_read->count - 1]->at = size;
+    x->is_taken = false;
+    x->reply = *before;
+    buf_truncate(x->reply.out, size);
+}
+
+void long_read_detach(struct exec *x, size_t begin)
+{
+    struct long_read *r = x->long_read;
+    r->is_transaction = x->in_exec;
+    r->reply.size_max = x->reply.size_max;
+    if (r->is_transaction) {
+        r->reply = x->reply;
+        buf_append_bytes(&r->frame, bytes_from(buf_bytes(x->reply.out), begin));
+        for (uint32_t i = 0; i < r->count; i++)
+            r->parts[i]->at -= begin;
+    }
+    buf_truncate(x->reply.out, begin);
+}
+
+/* --- in the worker ---------------------------------------------------------------------------- */
+
 bool long_read_goes_on(struct exec *x)
 {
     if (!x->is_in_worker)
         return true;
-    struct long_read *r = container_of(x, struct long_read, exec);
-    r->is_given_up = r->is_given_up || !r->is_wanted(r->context);
+    struct long_read *r = container_of(x, struct part, exec)->read;
+    r->is_given_up = r->is_given_up || !r->worker->is_wanted(r->worker->context);
     return !r->is_given_up;
 }
 
-bool long_read_run(struct long_read *r, bool (*is_wanted)(void *context), void *context)
+static void run_part(struct part *p, const struct long_read_worker *w)
 {
-    r->is_wanted = is_wanted;
-    r->context = context;
-    if (!long_read_goes_on(&r->exec))
-        return false;
-    r->exec.keyspace = view_enter(r->view);
-    r->exec.command->run(&r->exec);
-    view_leave(r->view);
-    arena_reset(&r->arena);
+    struct exec *x = &p->exec;
+    struct arena arena;
+    const uint64_t began_us = w->now_us(w->context);
+    const size_t size = p->read->out.size;
+    arena_init(&arena);
+    x->reply.size_max = p->read->reply.size_max;
+    x->arena = &arena;
+    x->keyspace = view_enter(p->view);
+    x->command->run(x);
+    view_leave(p->view);
+    arena_clear(&arena);
+    x->arena = NULL;
+    x->keyspace = NULL;
+    x->worker_us = w->now_us(w->context) - began_us;
+    x->worker_size = p->read->out.size - size;
+    reply_add_outcome(&p->read->reply, &x->reply);
+}
+
+bool long_read_run(struct long_read *r, const struct long_read_worker *w)
+{
+    const struct bytes frame = buf_bytes(&r->frame);
+    size_t at = 0;
+    r->worker = w;
+    for (uint32_t i = 0; i < r->count && !r->reply.is_cut; i++) {
+        struct part *p = r->parts[i];
+        if (!long_read_goes_on(&p->exec))
+            break;
+        buf_append_bytes(&r->out, bytes_from(bytes_of(frame.data, p->at), at));
+        run_part(p, w);
+        at = p->at;
+    }
+    buf_append_bytes(&r->out, bytes_from(frame, at));
+    buf_clear(&r->frame);
+    r->worker = NULL;
     return !r->is_given_up;
+}
+
+/* --- in the data loop again ------------------------------------------------------------------- */
+
+void long_read_tell_parts(struct long_read *r, const struct exec_host *host, void *context,
+                          void *client)
+{
+    if (!r->is_transaction || client == NULL || host->ran == NULL)
+        return;
+    for (uint32_t i = 0; i < r->count; i++) {
+        r->parts[i]->exec.client = client;
+        host->ran(context, &r->parts[i]->exec);
+    }
 }
 
 const struct command *long_read_reply(struct long_read *r, struct reply *reply)
 {
-    struct exec *x = &r->exec;
-    struct buf *out = x->reply.out = reply->out;
-    if (out == NULL)
-        return x->command;
-    x->reply.is_cut |= reply->size_max > 0 && out->size + r->out.size > reply->size_max;
-    if (x->reply.is_cut) {
-        reply_end_cut(x, out->size);
-    } else if (out->size > 0) {
-        buf_append_bytes(out, buf_bytes(&r->out));
-    } else { /* without a copy */
-        buf_clear(out);
-        *out = r->out;
-        buf_init(&r->out);
-    }
-    *reply = x->reply;
-    return x->command;
+    struct exec x = {.reply = *reply};
+    reply_add_outcome(&x.reply, &r->reply);
+    x.reply.is_cut |= reply->size_max > 0 && reply->out->size + r->out.size > reply->size_max;
+    if (x.reply.is_cut)
+        reply_end_cut(&x, reply->out->size);
+    else
+        buf_take(reply->out, &r->out);
+    *reply = x.reply;
+    return r->is_transaction ? NULL : r->parts[0]->exec.command;
 }
 
 void long_read_free(struct long_read *r)
 {
     if (r == NULL)
         return;
-    view_close(r->view);
-    arena_clear(&r->arena);
+    for (uint32_t i = 0; i < r->count; i++) {
+        view_close(r->parts[i]->view);
+        arena_clear(&r->parts[i]->arena);
+        free(r->parts[i]);
+    }
+    buf_clear(&r->frame);
     buf_clear(&r->out);
     free(r);
 }

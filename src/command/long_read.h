@@ -4,8 +4,9 @@
  *     worker:     the same command runs again, on a view of that moment (keyspace/view.h)
  *     data loop:  its reply is delivered
  *
- * Only a read by itself does so: not one in a transaction, a script or the log. Such a command may
- * use its arguments, the settings, chance and its keys, but not the host. */
+ * In a transaction of reads each such command has its own view, all of one moment, and its reply is
+ * put between those of the others. No command of a script is long, nor one that all nodes run.
+ * It may use its arguments, the settings, chance and its keys, but not the host. */
 
 #ifndef COMMAND_LONG_READ_H
 #define COMMAND_LONG_READ_H
@@ -39,9 +40,22 @@ static inline bool long_read_takes_rest(struct exec *x, const struct object *o, 
  * any more, the command may end with any. */
 bool long_read_goes_on(struct exec *x);
 
+/* After a command of a transaction that was taken. before, size: of the reply when it began. */
+void long_read_leave_out(struct exec *x, const struct reply *before, size_t size);
+/* After a request with x->long_read: takes its reply, from begin on, out of the client's. */
+void long_read_detach(struct exec *x, size_t begin);
+
+struct long_read_worker {
+    bool (*is_wanted)(void *context);
+    uint64_t (*now_us)(void *context);
+    void *context;
+};
 /* In any thread. false: it was given up because is_wanted said so; there is no reply. */
-bool long_read_run(struct long_read *r, bool (*is_wanted)(void *context), void *context);
-/* Adds what it has replied to a client's reply; returns the command. */
+bool long_read_run(struct long_read *r, const struct long_read_worker *w);
+/* Before the reply: host->ran() for the commands of a transaction that the worker ran. */
+void long_read_tell_parts(struct long_read *r, const struct exec_host *host, void *context,
+                          void *client);
+/* Adds what it has replied to a client's reply; returns the command, NULL for a transaction. */
 const struct command *long_read_reply(struct long_read *r, struct reply *reply);
 void long_read_free(struct long_read *r); /* NULL: nothing */
 

@@ -45,13 +45,25 @@ static bool takes(struct exec *x, size_t size)
     return reply_is_wanted(x) && !x->reply.is_cut && (x->made_max == 0 || x->made <= x->made_max);
 }
 
+void reply_add_outcome(struct reply *r, const struct reply *part)
+{
+    r->is_cut |= part->is_cut;
+    if (part->errors == 0)
+        return;
+    r->errors += part->errors;
+    r->errors_counted += part->errors_counted;
+    r->is_scripts_code = part->is_scripts_code;
+    memcpy(r->error_code, part->error_code, sizeof(r->error_code));
+}
+
 void reply_end_cut(struct exec *x, size_t begin)
 {
     if (!x->reply.is_cut)
         return;
     buf_truncate(out(x), begin);
     reply_errorf(x, "ERR the reply would leave more than %zu bytes unsent to this client: ask for "
-                 "less at once, or raise client-output-buffer-limit", x->reply.size_max);
+                 "less at once, or raise client-output-buffer-limit",
+                 x->reply.size_max + x->reply.size_beside);
 }
 
 void reply_ok(struct exec *x)

@@ -23,8 +23,19 @@ struct reply {
     bool is_scripts_code;            /* it is a word that a script has chosen */
     size_t size_max;                 /* of *out, of plain reads alone: in apply it would decide on
                                         one node what others do otherwise. 0: no bound */
+    size_t size_beside;              /* of the client's limit, what lies outside of *out */
     bool is_cut;                     /* that was not enough */
 };
+
+/* limit: bytes that the client may leave unsent, 0: any; beside of them are not in *out. */
+static inline void reply_set_limit(struct reply *r, size_t limit, size_t beside)
+{
+    r->size_beside = limit == 0 ? 0 : MIN(beside, limit - 1);
+    r->size_max = limit - r->size_beside;
+}
+
+/* The errors of a part that was made apart, and whether it was cut. */
+void reply_add_outcome(struct reply *r, const struct reply *part);
 
 /* True when somebody reads the answer: work that only makes reply bytes may be left out if not. */
 bool reply_is_wanted(const struct exec *x);

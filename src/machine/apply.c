@@ -147,13 +147,16 @@ static void run_command(struct run *run, struct exec *x)
 }
 
 /* A read that rides (§3.10): by the origin alone, at its place, at the entry's time. */
-static void run_riding_read(struct machine *m, struct exec *x, const struct request *r,
-                            size_t size_max)
+static void run_riding_read(struct run *run, struct exec *x)
 {
+    struct machine *m = run->machine;
+    const struct machine_options *o = &m->options;
+    const struct request *r = run->request;
     if (x->reply.out == NULL)
         return;
     const size_t begin = x->reply.out->size;
-    x->reply.size_max = size_max;
+    x->reply.size_max = run->reply.size_max;
+    x->long_rows = o->host->long_rows == NULL ? 0 : o->host->long_rows(o->context, run->ordinal);
     x->chance = &m->local_chance;
     keyspace_read_begin(m->keyspace, keyspace_now(m->keyspace));
     import_source_begin(m, r);
@@ -163,7 +166,13 @@ static void run_riding_read(struct machine *m, struct exec *x, const struct requ
         exec_command(m, x, r);
     import_source_end(m, r);
     keyspace_read_end(m->keyspace);
-    reply_end_cut(x, begin);
+    run->waits = x->long_read != NULL;
+    if (run->waits) {
+        long_read_detach(x, begin);
+        o->host->is_long(o->context, run->ordinal, x->long_read);
+    } else {
+        reply_end_cut(x, begin);
+    }
 }
 
 /* --- the other kinds -------------------------------------------------------------------------- */
@@ -264,7 +273,7 @@ void apply_kind(struct run *run, struct exec *x)
     struct machine *m = run->machine;
     const struct request *r = run->request;
     if (r->flags & REQUEST_READ) {
-        run_riding_read(m, x, r, run->reply.size_max);
+        run_riding_read(run, x);
         run->command = x->command;
         return;
     }

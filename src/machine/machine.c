@@ -339,11 +339,11 @@ static void read_request(struct machine *m, const struct read_run *run, struct e
     x->reply = *run->reply;
     x->client = run->client;
     x->block = block;
+    x->long_rows = reply_is_wanted(x) ? run->long_rows : 0;
     if (run->request->kind == REQ_EXEC) {
         transaction_exec(m, x, run->request);
     } else {
         CHECK(run->request->kind == REQ_COMMAND);
-        x->long_rows = run->long_rows;
         exec_command(m, x, run->request);
     }
 }
@@ -368,10 +368,12 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
         run->reader = waiters_add_reader(m, run, &block);
     m->may_move = m->may_store = false;
     arena_reset(&m->arena);
-    if (met_due)
+    if (met_due || m->wants != READ_DONE) {
         long_read_free(x.long_read);
-    else if ((run->long_read = x.long_read) != NULL)
-        m->wants = READ_IS_LONG;
+    } else if ((run->long_read = x.long_read) != NULL) {
+        long_read_detach(&x, out_size);
+        return READ_IS_LONG;
+    }
     if (met_due || m->wants != READ_DONE) { /* nothing was said */
         if (run->reply->out != NULL)
             buf_truncate(run->reply->out, out_size);

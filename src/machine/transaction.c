@@ -60,8 +60,12 @@ static void run_commands(struct machine *m, struct exec *x, const struct request
             panic("command %u of a committed transaction is malformed", i);
         settings_refresh(&m->settings, m->keyspace);
         acl_refresh(m->acl, m->keyspace);
+        const struct reply before = x->reply;
+        const size_t size = before.out == NULL ? 0 : before.out->size;
         exec_command(m, x, &command);
-        if (x->client != NULL && x->host->ran != NULL)
+        if (x->is_taken)
+            long_read_leave_out(x, &before, size);
+        else if (x->client != NULL && x->host->ran != NULL)
             x->host->ran(x->host_context, x);
     }
 }

@@ -265,11 +265,25 @@ static void reply_end(void *context, uint64_t batch, uint32_t ordinal, const str
     s->o.host->reply_end(s->o.context, slot, reply, command);
 }
 
+static uint64_t long_rows(void *context, uint32_t ordinal)
+{
+    const struct shard *s = context;
+    return long_reads_rows(s, batch_record(s->applying, ordinal - 1)->slot);
+}
+
+static void is_long(void *context, uint32_t ordinal, struct long_read *read)
+{
+    struct shard *s = context;
+    long_reads_begin(s, read, batch_record(s->applying, ordinal - 1));
+}
+
 void apply_host(const struct exec_host *exec, struct machine_host *host)
 {
     *host = (struct machine_host){
         .reply_begin = reply_begin,
         .reply_end = reply_end,
+        .long_rows = long_rows,
+        .is_long = is_long,
         .exec = *exec,
     };
     blocked_host(host);

@@ -1,7 +1,8 @@
 /* long_reads.c -- reads that run in WORKER_LONG (command/long_read.h), and their replies.
  *
  * A long read took effect when it was handed over. Later reads of its connection wait all the same
- * (cold.c), or their replies would pile up behind it, beyond the connection's output limit. */
+ * (cold.c), or their replies would pile up behind it. Those that are in the log already, or have
+ * waited for the same expiry, cannot wait: the host keeps their replies. */
 
 #include "node/shard_internal.h"
 
@@ -28,13 +29,18 @@ static bool is_wanted(void *context)
     return !shard_stops(j->shard) && !atomic_load(&j->is_unwanted);
 }
 
+static uint64_t now_us(void *context)
+{
+    const struct shard_options *o = &((struct long_job *)context)->shard->o;
+    return o->clock.boot_us(o->clock.context);
+}
+
 static void work(struct job *job)
 {
     struct long_job *j = container_of(job, struct long_job, job);
-    const struct shard_options *o = &j->shard->o;
-    const uint64_t began_us = o->clock.boot_us(o->clock.context);
-    j->has_run = long_read_run(j->read, is_wanted, j);
-    j->took_us = o->clock.boot_us(o->clock.context) - began_us;
+    const uint64_t began_us = now_us(j);
+    j->has_run = long_read_run(j->read, &(struct long_read_worker){is_wanted, now_us, j});
+    j->took_us = now_us(j) - began_us;
 }
 
 static void release_later(struct long_job *j)
@@ -61,11 +67,12 @@ static void done(struct job *job)
         shard_refuse(s, &j->record, "ERR this node stops, not executed");
     } else if (slot != NULL) {
         struct reply reply = {.protocol = 2};
-        void *client;
+        void *client = NULL;
         j->record.slot = NULL;
         slot->record = NULL;
         slot->worker_us = j->took_us;
         s->o.host->reply_begin(s->o.context, slot, &reply, &client);
+        long_read_tell_parts(j->read, &s->o.host->exec, s->o.context, client);
         const struct command *command = long_read_reply(j->read, &reply);
         s->o.host->reply_end(s->o.context, slot, &reply, command);
     }
@@ -74,15 +81,21 @@ static void done(struct job *job)
     s->purging = true; /* a grave may have waited for its view */
 }
 
-uint64_t long_reads_rows(const struct shard *s)
+uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot)
 {
-    if (s->long_count == LONG_READS_MAX || s->install.step != INSTALL_NONE)
+    if (slot->is_urgent || s->long_count == LONG_READS_MAX || s->install.step != INSTALL_NONE)
         return 0;
     return s->o.long_read_rows > 0 ? s->o.long_read_rows : LONG_READ_ROWS;
 }
 
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record)
 {
+    if (record->slot == NULL) { /* forgotten while it ran */
+        long_read_free(read);
+        return;
+    }
+    if (s->o.host->is_late != NULL)
+        s->o.host->is_late(s->o.context, record->slot);
     struct long_job *j = xcalloc(1, sizeof(*j));
     j->job = (struct job){work, done};
     j->shard = s;

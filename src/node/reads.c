@@ -325,12 +325,6 @@ static void store_source(struct shard *s, const struct request *r)
         b->due = batch_new(&s->read_pool);
 }
 
-/* Behind an expiry later reads of the connection cannot be held back any more. */
-static bool may_be_long(const struct reply_slot *slot, enum run_mode mode)
-{
-    return !slot->is_tracked && (mode == RUN_READY || (mode == RUN_AGAIN && !slot->is_followed));
-}
-
 /* false: it has to wait for an entry (wait_for_expiry(), store_source()); nothing was replied. */
 static bool run_read(struct shard *s, const struct request *r, struct record *record,
                      uint64_t clock_ms, enum run_mode mode)
@@ -352,7 +346,7 @@ static bool run_read(struct shard *s, const struct request *r, struct record *re
         .reply = &reply,
         .client = client,
         .names = &s->names,
-        .long_rows = may_be_long(slot, mode) ? long_reads_rows(s) : 0,
+        .long_rows = mode == RUN_STALE ? 0 : long_reads_rows(s, slot),
         .rehearsal = record->rehearsal,
     };
     const enum read_result result = machine_read(s->machine, &run);

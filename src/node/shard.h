@@ -28,9 +28,7 @@ struct reply_slot {
     const void *owner; /* the connection, only compared: its reads are answered in their order also
                           when one has to wait for an expiry (§3.10). NULL: nobody's, no order */
     bool is_admitted;  /* it is taken without asking for room: the caller bounds such requests */
-    /* The host sets these two in reply_begin at the latest. */
-    bool is_tracked;    /* its reply must leave before its keys change: CLIENT TRACKING */
-    bool is_followed;   /* its connection has a later request in flight */
+    bool is_urgent;    /* set by the host, in reply_begin at the latest: it may not be late */
     uint64_t worker_us; /* set by the shard: so long it ran in a worker, before reply_begin */
 };
 
@@ -56,6 +54,9 @@ struct shard_host {
                       const struct command *command);
     /* The request of slot waits in the log's state; its reply is begun again some day. */
     void (*waits)(void *context, struct reply_slot *slot);
+    /* The read of slot has taken effect, and a worker makes its reply, which is begun again then.
+     * Later requests of its owner may be answered first. Or NULL. */
+    void (*is_late)(void *context, struct reply_slot *slot);
     /* A script, given to shard_read without REQUEST_READ, came to a write: it goes to the log now,
      * as if given to shard_write. Not NULL: it is refused with this text. */
     const char *(*read_moves)(void *context, struct reply_slot *slot);

@@ -445,7 +445,7 @@ void cold_free_all(struct shard *s);
 
 /* --- long_reads.c ----------------------------------------------------------------------------- */
 
-uint64_t long_reads_rows(const struct shard *s); /* read_run.long_rows */
+uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot); /* exec.long_rows */
 /* Takes over read and record. */
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record);
 void long_reads_forgotten(struct shard *s, const struct record *record); /* of any request */

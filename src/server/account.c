@@ -65,7 +65,12 @@ void dispatch_begin_parts(const struct slot *slot)
 void dispatch_account_part(struct server *s, const struct exec *x)
 {
     struct command_info *info = commands_info_of(s->commands, x->command);
-    const uint64_t now = ticks_now(), ticks = now - s->part_begun;
+    const uint64_t now = ticks_now();
+    uint64_t ticks = now - s->part_begun;
+    if (x->is_in_worker) {
+        ticks = ticks_from_us(x->worker_us) == UINT64_MAX ? 0 : ticks_from_us(x->worker_us);
+        s->part_errors = 0;
+    }
     s->stats.commands++;
     command_info_called(info, ticks, s->config.latency_tracking);
     info->failed += x->reply.errors > s->part_errors;

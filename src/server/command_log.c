@@ -76,7 +76,8 @@ void command_log_note_part(struct server *s, const struct exec *x, size_t reply_
                            uint64_t ticks)
 {
     const struct command_log_limits *limits = &s->log_limits;
-    const uint64_t asked = request_size_of(x), made = reply_size(&x->reply, reply_from);
+    const uint64_t asked = request_size_of(x);
+    const uint64_t made = x->is_in_worker ? x->worker_size : reply_size(&x->reply, reply_from);
     note_cost(s, ticks, asked + made);
     const bool is_large = asked >= limits->request_bytes || made >= limits->reply_bytes;
     if (!is_large || (x->command->flags & CMD_SKIP_SLOWLOG) != 0)

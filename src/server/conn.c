@@ -180,10 +180,7 @@ void conn_push(struct conn *c, struct bytes bytes)
         buf_append_bytes(&c->pushes, bytes);
         return;
     }
-    struct slot *done = c->last; /* replies that still wait for one before them come first */
-    while (done != NULL && !done->is_done)
-        done = done->prev;
-    buf_append_bytes(done == NULL ? &c->out : &done->reply, bytes);
+    slots_add_push(c, bytes);
     conn_note_output(c);
 }
 
@@ -589,7 +586,7 @@ void conns_cron(struct server *s)
             conn_lose(c);
             continue;
         }
-        if (c->out.size > 0)
+        if (c->out.size + c->parked_bytes > 0)
             conn_check_output(c);
         else if (idle_ms > 2000 && c->out.capacity > 0) {
             buf_clear(&c->out);

@@ -65,9 +65,11 @@ struct slot {
     struct buf words;        /* of the request, shortened: for the slow log */
     uint64_t begun;          /* ticks */
     size_t request_bytes;
+    size_t parked_bytes;     /* of reply, as counted in its connection */
     size_t reply_from;       /* where its reply begins in slot_out() */
     uint8_t kind, flight, protocol;
     bool is_done, is_silent;
+    bool is_late;            /* slot_make_late(); reply has the pushes that follow it */
     bool is_postponed;       /* it runs when it is the first (postponed.h) */
     bool caching;            /* CLIENT CACHING was said just before it */
 };
@@ -90,7 +92,7 @@ struct conn {
     struct queue *line;           /* in this one; NULL: in none */
     struct queue_node intake_node; /* those with much unparsed (intake.h) */
     size_t intake_bytes;          /* as counted there */
-    size_t unsent_bytes;          /* out's memory, as counted in outlet.h */
+    size_t unsent_bytes;          /* out's memory and parked_bytes, as counted in outlet.h */
     uint64_t sent_us;             /* when some of them went, or there were none */
     struct stream stream;
     struct event read_event, write_event;
@@ -105,6 +107,7 @@ struct conn {
     size_t missing; /* bytes of in without which there is no point in parsing */
     size_t request_bytes; /* of the request that is being dispatched, which may not be in in */
     struct slot *first, *last;
+    size_t parked_bytes; /* replies and pushes in slots, behind one that is not answered */
     uint32_t slot_count, reads_in_flight, writes_in_flight;
     uint32_t rides;       /* dispatch_ride(): since its last write */
     struct slot *blocked; /* the one that waits for others (BLPOP, WAIT ...), alone; NULL: none */
@@ -219,6 +222,12 @@ struct buf *slot_out(struct slot *slot);
 /* Its request waits for what others do: no more is taken, but its client's end is noticed. Until it
  * completes, or the connection closes. Again for a slot that waits already: nothing. */
 void slot_block(struct slot *slot);
+/* It has read, and its reply comes later. No more of its connection goes into the log meanwhile. */
+void slot_make_late(struct slot *slot);
+/* Bytes that its connection has not sent, outside of slot_out(). */
+size_t slot_unsent_beside(const struct slot *slot);
+/* A push goes behind all replies that were made, and an invalidation behind those that are late. */
+void slots_add_push(struct conn *c, struct bytes bytes);
 /* The reply is there: it, and those behind it that waited, go on to out. */
 void slot_complete(struct slot *slot);
 /* Drops all its slots: what is in flight gets no reply. */

@@ -33,19 +33,19 @@ void conn_check_output(struct conn *c)
 {
     struct server *s = c->server;
     const struct output_limit *limit = &s->config.output_limits[conn_class(c)];
-    if (limit->soft_bytes == 0 || c->out.size < limit->soft_bytes)
+    const size_t size = c->out.size + c->parked_bytes;
+    if (limit->soft_bytes == 0 || size < limit->soft_bytes)
         c->soft_limit_since_us = 0;
     else if (c->soft_limit_since_us == 0)
         c->soft_limit_since_us = s->now_us;
     const bool soft = c->soft_limit_since_us != 0 &&
                       (s->now_us - c->soft_limit_since_us) / 1000 > limit->soft_seconds * 1000;
-    const bool hard = limit->hard_bytes != 0 &&
-                      (c->lost_reply || c->out.size >= limit->hard_bytes);
+    const bool hard = limit->hard_bytes != 0 && (c->lost_reply || size >= limit->hard_bytes);
     if (!soft && !hard)
         return;
     s->stats.output_limit_closes++;
     log_warn("client", "closing connection that reached the output buffer limit",
-             "id=%llu addr=%s bytes=%zu", (unsigned long long)c->id, c->address, c->out.size);
+             "id=%llu addr=%s bytes=%zu", (unsigned long long)c->id, c->address, size);
     conn_close(c, "output buffer limit");
 }
 

@@ -108,7 +108,8 @@ static enum dispatch dispatch_exec(struct incoming *in)
         return outcome;
     if (has_missed_change(in->conn)) /* all earlier replies of the connection are made: a barrier */
         return exec_nothing(in, true);
-    if (!session->only_reads || session->watch_count > 0)
+    request.flags |= session->only_reads && session->watch_count == 0 ? REQUEST_READ : 0;
+    if (!(request.flags & REQUEST_READ))
         outcome = dispatch_write(in, &request);
     else if (in->conn->writes_in_flight > 0)
         outcome = dispatch_ride(in, &request);

@@ -46,7 +46,7 @@ void outlet_release(struct conn *c)
 void outlet_note(struct conn *c, size_t sent)
 {
     struct server *s = c->server;
-    const size_t size = c->state == CONN_CLOSED ? 0 : c->out.capacity;
+    const size_t size = c->state == CONN_CLOSED ? 0 : c->out.capacity + c->parked_bytes;
     if (sent > 0 || c->out.size == 0) /* making a large reply may have taken this turn seconds */
         c->sent_us = c->out.size > CONN_READ_SIZE ? clock_boot_us() : s->now_us;
     s->unsent_bytes += size;

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include "base/panic.h"
+#include "server/outlet.h"
 #include "server/pending.h"
 #include "server/postponed.h"
 #include "server/server.h"
@@ -31,7 +32,7 @@ struct slot *slot_push(struct conn *c, struct command_info *info)
     slot->kind = SLOT_COMMAND;
     slot->flight = FLIGHT_NONE;
     slot->protocol = session->protocol;
-    slot->is_done = slot->is_postponed = false;
+    slot->is_done = slot->is_late = slot->is_postponed = false;
     slot->is_silent = session->is_silent || session->skips_next;
     session->skips_next = false;
     slot->caching = c->tracker.caching;
@@ -51,6 +52,8 @@ static void slot_release(struct slot *slot)
     struct server *s = slot->conn->server;
     CHECK(slot->shard.record == NULL);
     CHECK(slot->pending == NULL);
+    slot->conn->parked_bytes -= slot->parked_bytes;
+    slot->parked_bytes = 0;
     slot->conn = NULL;
     if (slot->reply.capacity > SLOT_MEMORY_KEPT)
         buf_clear(&slot->reply);
@@ -96,8 +99,35 @@ struct buf *slot_out(struct slot *slot)
     return slot->conn->first == slot ? &slot->conn->out : &slot->reply;
 }
 
+size_t slot_unsent_beside(const struct slot *slot)
+{
+    const struct conn *c = slot->conn;
+    return c->parked_bytes + (c->first == slot ? 0 : c->out.size);
+}
+
+static void count_parked(struct slot *slot)
+{
+    struct conn *c = slot->conn;
+    c->parked_bytes = c->parked_bytes - slot->parked_bytes + slot->reply.size;
+    slot->parked_bytes = slot->reply.size;
+    if (c->parked_bytes > CONN_READ_SIZE)
+        outlet_note(c, 0);
+}
+
+void slots_add_push(struct conn *c, struct bytes bytes)
+{
+    struct slot *slot = c->last;
+    while (slot != NULL && !slot->is_done && !(slot->is_late && c->tracker.is_on))
+        slot = slot->prev;
+    buf_append_bytes(slot == NULL ? &c->out : &slot->reply, bytes);
+    if (slot != NULL)
+        count_parked(slot);
+}
+
 void slot_begin(struct slot *slot)
 {
+    if (slot->is_late)
+        buf_take(&slot->conn->pushes, &slot->reply);
     slot->conn->server->replying = slot;
     slot->reply_from = slot_out(slot)->size;
 }
@@ -112,6 +142,19 @@ static void take_pushes(struct slot *slot)
         return;
     buf_append_bytes(c->first == slot ? &c->out : &slot->reply, buf_bytes(&c->pushes));
     buf_clear(&c->pushes);
+}
+
+void slot_make_late(struct slot *slot)
+{
+    struct conn *c = slot->conn;
+    slot->is_late = true;
+    take_pushes(slot);
+    conn_note_output(c);
+    if (slot->flight == FLIGHT_WRITE) {
+        slot->flight = FLIGHT_READ;
+        c->writes_in_flight--;
+        c->reads_in_flight++;
+    }
 }
 
 void slot_block(struct slot *slot)
@@ -142,6 +185,8 @@ void slot_complete(struct slot *slot)
     CHECK(!slot->is_done);
     slot->is_done = true;
     take_pushes(slot);
+    if (slot != c->first)
+        count_parked(slot);
     if (slot == c->blocked)
         unblock(c);
     if (slot->flight == FLIGHT_READ)

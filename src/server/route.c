@@ -9,6 +9,7 @@
 #include "server/feed.h"
 #include "server/local.h"
 #include "server/pending.h"
+#include "server/postponed.h"
 #include "server/refusal.h"
 #include "server/script_trail.h"
 #include "server/steps.h"
@@ -75,6 +76,18 @@ static struct slot *slot_of(struct reply_slot *shard)
     return container_of(shard, struct slot, shard);
 }
 
+/* Invalidations that go to another connection cannot wait for a late reply. Nor can what follows
+ * it in the log: a blocking write, or the keyspace events that would overtake a message. */
+static bool is_urgent(const struct slot *slot)
+{
+    const struct conn *c = slot->conn;
+    if (c->tracker.redirect != 0)
+        return true;
+    return slot->flight == FLIGHT_WRITE &&
+           (c->state != CONN_OPEN ||
+            (postponed_any(c) && c->server->settings->notify_keyspace_events != 0));
+}
+
 static void host_reply_begin(void *context, struct reply_slot *shard, struct reply *reply,
                              void **client)
 {
@@ -85,10 +98,9 @@ static void host_reply_begin(void *context, struct reply_slot *shard, struct rep
     struct slot *slot = slot_of(shard);
     reply->out = slot_out(slot);
     reply->protocol = slot->protocol;
-    reply->size_max = conn_output_max(slot->conn);
+    reply_set_limit(reply, conn_output_max(slot->conn), slot_unsent_beside(slot));
     *client = slot->conn;
-    shard->is_tracked = slot->conn->tracker.is_on;
-    shard->is_followed = slot->next != NULL;
+    shard->is_urgent = is_urgent(slot);
     slot->begun = ticks_now();
     if (shard->worker_us > 0 && ticks_from_us(shard->worker_us) != UINT64_MAX)
         slot->begun -= ticks_from_us(shard->worker_us);
@@ -186,6 +198,12 @@ static void host_waits(void *context, struct reply_slot *shard)
 {
     (void)context;
     slot_block(slot_of(shard));
+}
+
+static void host_is_late(void *context, struct reply_slot *shard)
+{
+    (void)context;
+    slot_make_late(slot_of(shard));
 }
 
 static void take_to_log(struct slot *slot)
@@ -354,6 +372,7 @@ const struct shard_host server_shard_host = {
     .reply_begin = host_reply_begin,
     .reply_end = host_reply_end,
     .waits = host_waits,
+    .is_late = host_is_late,
     .read_moves = host_read_moves,
     .read_follows = host_read_follows,
     .prepared = host_prepared,

@@ -2,8 +2,9 @@
 import glob
 import socket
 import time
+from typing import Any
 
-from avow import Client, Cluster, Node, patience
+from avow import Client, Cluster, Node, encode, patience
 
 COUNT = 20000
 FILL = """for i = tonumber(ARGV[1]), ARGV[2] do
@@ -54,7 +55,7 @@ def filled(cluster: Cluster) -> Node:
 
 
 def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
-    """In a transaction they run in the data loop."""
+    """In a transaction that writes they run in the data loop."""
     with Cluster(3, namespaces=False, options=["--cache-size", "8mb"]) as cluster:
         node = filled(cluster)
         client = Client(node.address)
@@ -66,7 +67,8 @@ def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
             assert client.receive() == b"1"
             client.call("MULTI")
             client.call(*words)
-            assert client.call("EXEC") == [got], words
+            client.call("DEL", "none")
+            assert client.call("EXEC") == [got, 0], words
             assert worker_ns(node) > before, words
         before = worker_ns(node)
         draws = [client.call("SRANDMEMBER", "set", 2000) for _ in range(2)]
@@ -81,6 +83,35 @@ def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
         before = worker_ns(node)
         groups = client.call("XINFO", "STREAM", "stream", "FULL", "COUNT", 0)[-1]
         assert worker_ns(node) > before and len(groups[0][groups[0].index(b"pending") + 1]) == COUNT - 1
+        cluster.check_logs()
+
+
+def pipeline(client: Client, text: str) -> list[Any]:
+    """The replies to commands, apart by commas, that are sent at once."""
+    commands = [words.split() for words in text.split(",")]
+    client.socket.sendall(b"".join(map(encode, commands)))
+    return [client.receive() for _ in commands]
+
+
+def long_reads_leave_the_loop_between_writes_in_transactions_and_with_tracking() -> None:
+    with Cluster(3, namespaces=False, options=["--slowlog-log-slower-than", "0"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[-1]
+        client, whole = Client(node.address), [b"%d" % i for i in range(COUNT)]
+        client.call("RPUSH", "list", *whole)
+        client.call("SAVE")
+        reads, queued = "MULTI, LRANGE list 0 -1, LLEN list, LRANGE list 1 -1, EXEC", [b"OK"] + 3 * [b"QUEUED"]
+        for text, want in [
+                ("LPOP list, LRANGE list 0 -1, LPUSH list 0, LRANGE list 0 -1, PING", [b"0", whole[1:], COUNT, whole, b"PONG"]),
+                (reads, queued + [[whole, COUNT, whole[1:]]]),
+                ("LPOP list, %s, LPUSH list 0" % reads, [b"0"] + queued + [[whole[1:], COUNT - 1, whole[2:]], COUNT]),
+                ("CLIENT TRACKING ON, LRANGE list 0 -1", [b"OK", whole])]:
+            before = worker_ns(node)
+            assert pipeline(client, text) == want, text
+            assert worker_ns(node) > before, text
+        assert node.info("commandstats")["cmdstat_lrange"].startswith("calls=7,")
+        assert sum(entry[3][0] == b"LRANGE" for entry in node.call("SLOWLOG", "GET", 128)) == 7
+        assert pipeline(client, "LRANGE list 0 -1, BLPOP none 0.01") == [whole, None]
         cluster.check_logs()
 
 
@@ -152,4 +183,5 @@ def a_reply_that_took_long_to_make_can_be_read() -> None:
 
 
 TESTS = [a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients,
+         long_reads_leave_the_loop_between_writes_in_transactions_and_with_tracking,
          a_walk_that_nobody_waits_for_ends, a_reply_that_took_long_to_make_can_be_read]

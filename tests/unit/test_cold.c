@@ -576,6 +576,70 @@ static void a_long_read_sees_its_moment_while_others_go_on(void **state)
     end(&w, r, 3);
 }
 
+/* A transaction of the commands up to a NULL, in the log. */
+static void ride_exec(struct sw_world *w, struct sw_request *r, const char *const *texts)
+{
+    struct buf parts[32] = {{0}};
+    struct bytes args[32], words[32];
+    uint32_t count = 1;
+    exec_encode_watches(&parts[0], NULL, 0);
+    for (; *texts != NULL; texts++) {
+        const struct request command = sw_words(*texts, REQUEST_READ, words);
+        exec_encode_command(&parts[count++], &command);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        args[i] = buf_bytes(&parts[i]);
+    const struct request exec = {REQ_EXEC, REQUEST_READ, .args = args, .arg_count = count};
+    assert_true(shard_write(w->shard, &exec, &r->slot));
+    for (uint32_t i = 0; i < count; i++)
+        buf_clear(&parts[i]);
+}
+
+static void long_reads_in_an_entry_see_their_place_in_it(void **state)
+{
+    (void)state;
+    static const char *const reads[] = {"GET a", "KEYS [ax]", "LLEN a", "KEYS b*", "GET b", NULL};
+    struct sw_world w;
+    struct sw_request r[3] = {{.slot.owner = "x"}, {.slot.owner = "x"}, {.slot.owner = "x"}};
+    begin(&w);
+    write_now(&w, "MSET a 1 b 2 x 3");
+    const uint64_t entries = w.log_count;
+    sw_write(&w, NULL, "DEL x");
+    ride_exec(&w, &r[0], reads);
+    sw_write(&w, NULL, "RENAME a x");
+    sw_ride(&w, &r[1], "KEYS [ax]");
+    sw_write(&w, &r[2], "DEL x b");
+    turns(&w);
+    assert_int_equal(w.log_count, entries + 1);
+    assert_string_equal(sw_reply(&r[2]), ":2\r\n");
+    assert_int_equal(w.shard->long_count, 2);
+    fetch_all(&w);
+    assert_string_equal(sw_reply(&r[0]),
+                        "*5\r\n$1\r\n1\r\n*1\r\n$1\r\na\r\n"
+                        "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"
+                        "*1\r\n$1\r\nb\r\n$1\r\n2\r\n");
+    assert_string_equal(sw_reply(&r[1]), "*1\r\n$1\r\nx\r\n");
+    end(&w, r, 3);
+}
+
+static void a_transaction_may_have_more_long_reads_than_get_a_view(void **state)
+{
+    (void)state;
+    const char *reads[21] = {NULL};
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot = {.owner = "y", .is_urgent = true}}};
+    for (int i = 0; i < 20; i++)
+        reads[i] = i % 3 == 0 ? "KEYS *" : "KEYS [ab]";
+    begin(&w);
+    ride_exec(&w, &r[0], reads);
+    ride_exec(&w, &r[1], reads);
+    turns(&w);
+    assert_true(!r[0].done && r[1].done);
+    fetch_all(&w);
+    assert_string_equal(sw_reply(&r[0]), sw_reply(&r[1]));
+    end(&w, r, 2);
+}
+
 static void a_long_read_that_was_left_holds_nobody(void **state)
 {
     (void)state;
@@ -688,6 +752,8 @@ int main(void)
         cmocka_unit_test(behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop),
         cmocka_unit_test(who_left_while_his_row_was_read_is_not_answered),
         cmocka_unit_test(a_long_read_sees_its_moment_while_others_go_on),
+        cmocka_unit_test(long_reads_in_an_entry_see_their_place_in_it),
+        cmocka_unit_test(a_transaction_may_have_more_long_reads_than_get_a_view),
         cmocka_unit_test(a_long_read_that_was_left_holds_nobody),
         cmocka_unit_test(a_long_read_leaves_out_only_what_the_log_has_expired),
         cmocka_unit_test(randomkey_looks_among_many_due_keys_in_a_worker),

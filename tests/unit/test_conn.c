@@ -904,6 +904,66 @@ static void a_transaction_of_reads_is_a_read(void **state)
     received(w);
     send_text(w, "SET a 1\r\nMULTI\r\nGET a\r\nEXEC\r\n"); /* behind a write it goes to the log */
     assert_false(fake.calls[2].is_read);
+    assert_int_equal(fake.calls[2].flags, REQUEST_READ);
+}
+
+/* As the shard does with a long read. false: it may not be late. */
+static bool make_late(struct world *w, size_t n)
+{
+    struct reply reply = {0};
+    void *client;
+    server_shard_host.reply_begin(w->server, fake.calls[n].slot, &reply, &client);
+    if (fake.calls[n].slot->is_urgent)
+        return false;
+    server_shard_host.is_late(w->server, fake.calls[n].slot);
+    return true;
+}
+
+static void replies_and_invalidations_wait_behind_late_reads(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "HELLO 3\r\nCLIENT TRACKING ON\r\nSET a 1\r\nGET b\r\nGET c\r\nSET d 1\r\n");
+    fake_answer(w->server, 0, "+a\r\n");
+    received(w);
+    assert_true(make_late(w, 1));
+    conn_push(w->conn, BYTES("+push b\r\n"));
+    assert_true(make_late(w, 2));
+    conn_push(w->conn, BYTES("+push c\r\n"));
+    fake_answer(w->server, 3, "+d\r\n");
+    fake_answer(w->server, 2, "+c\r\n");
+    send_text(w, "BLPOP e 0\r\n");
+    assert_string_equal(received(w), "");
+    assert_int_equal(fake.count, 4);
+    assert_int_equal(w->conn->parked_bytes, 2 * 9 + 2 * 4);
+    fake_answer(w->server, 1, "+b\r\n");
+    assert_string_equal(received(w), "+b\r\n+push b\r\n+c\r\n+push c\r\n+d\r\n");
+    assert_int_equal(w->conn->parked_bytes, 0);
+    assert_int_equal(fake.count, 5);
+}
+
+static void a_read_before_a_blocking_write_is_not_late(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "KEYS *\r\nBLPOP e 0\r\n");
+    assert_int_equal(fake.count, 2);
+    assert_false(make_late(w, 0));
+}
+
+static void replies_that_wait_count_against_the_output_limit(void **state)
+{
+    struct world *w = *state;
+    struct reply reply = {0};
+    void *client;
+    w->server->config.output_limits[CLIENT_NORMAL].hard_bytes = 20;
+    send_text(w, "KEYS *\r\nGETDEL a\r\nGET b\r\n");
+    assert_true(make_late(w, 0));
+    fake_answer(w->server, 1, "+123456789\r\n");
+    server_shard_host.reply_begin(w->server, fake.calls[2].slot, &reply, &client);
+    assert_int_equal(reply.size_max, 20 - 12);
+    fake_answer(w->server, 2, "+123456789\r\n");
+    conn_check_output(w->conn);
+    assert_int_equal(w->server->stats.output_limit_closes, 1);
+    assert_true(fake.calls[0].is_forgotten);
 }
 
 static void watched_keys_go_with_their_stamps(void **state)
@@ -1088,6 +1148,9 @@ int main(void)
         TEST(exec_is_one_request),
         TEST(errors_while_queueing_abort),
         TEST(a_transaction_of_reads_is_a_read),
+        TEST(replies_and_invalidations_wait_behind_late_reads),
+        TEST(a_read_before_a_blocking_write_is_not_late),
+        TEST(replies_that_wait_count_against_the_output_limit),
         TEST(watched_keys_go_with_their_stamps),
         TEST(a_watched_key_that_came_and_went_fails_the_exec),
         TEST(a_watch_that_cannot_be_confirmed_watches_nothing),
