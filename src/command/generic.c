@@ -1,5 +1,7 @@
 /* generic.c -- commands for keys of any type: DEL, RENAME, COPY, SCAN, OBJECT ... */
 
+#include <stdlib.h>
+
 #include "command/args.h"
 #include "command/glob.h"
 #include "command/keyspec.h"
@@ -9,6 +11,7 @@
 #include "command/scan.h"
 #include "command/settings.h"
 #include "command/table.h"
+#include "keyspace/find.h"
 
 #define SHARED_INTEGERS 10000 /* Redis shares the objects of 0 .. 9999 */
 
@@ -243,6 +246,59 @@ static struct positions positions_of(int64_t slot) /* -1: all */
     return (struct positions){first, first + ((uint64_t)1 << KEYSPACE_SLOT_SHIFT)};
 }
 
+/* In the time of one row of a long read: rows in memory that are passed, steps of a pattern. */
+#define ROWS_PASSED 4
+#define PATTERN_STEPS 256
+
+struct matching {
+    struct key_search search;
+    struct bytes pattern, prefix;
+    uint64_t steps, steps_max;
+};
+
+static enum key_verdict judge_name(struct key_search *search, struct bytes name)
+{
+    struct matching *m = container_of(search, struct matching, search);
+    if (!bytes_has_prefix(name, m->prefix))
+        return KEY_PASSED;
+    m->steps += (uint64_t)name.size * (m->pattern.size - m->prefix.size); /* at worst */
+    if (m->steps + PATTERN_STEPS * search->count > m->steps_max)
+        return KEY_GIVE_UP;
+    return glob_match(m->pattern, name, false) ? KEY_WANTED : KEY_PASSED;
+}
+
+/* false: memory lacks some, or it would take longer than a read of so many rows. */
+static bool reply_keys_in_memory(struct exec *x, uint64_t rows)
+{
+    struct matching m = {.search = {.judge = judge_name, .rows_max = ROWS_PASSED * rows},
+                         .pattern = x->args[1],
+                         .prefix = glob_prefix(x->args[1]),
+                         .steps_max = PATTERN_STEPS * rows};
+    const bool is_found = keyspace_find(x->keyspace, x->db, &m.search);
+    if (is_found)
+        reply_array(x, m.search.count);
+    for (size_t i = 0; is_found && i < m.search.count; i++)
+        reply_bulk(x, m.search.found[i].name);
+    free(m.search.found);
+    return is_found;
+}
+
+/* true: KEYS has replied, or a worker will. */
+static bool spares_walk(struct exec *x, int64_t slot)
+{
+    struct slot_keys in_slot;
+    if (x->is_in_worker)
+        return false;
+    if (slot < 0)
+        return reply_keys_in_memory(x, x->long_rows) || long_read_takes_keys(x, UINT64_MAX) ||
+               reply_keys_in_memory(x, UINT32_MAX);
+    /* From the disk a few keys take long enough, and KEYS has no rehearsal. */
+    const bool is_known =
+        cache_has_all(keyspace_cache(x->keyspace)) &&
+        keyspace_slot_keys(x->keyspace, x->db, (uint32_t)slot, (uint32_t)slot, &in_slot);
+    return long_read_takes_keys(x, is_known ? in_slot.keys : UINT64_MAX);
+}
+
 /* KEYS pattern */
 static void keys(struct exec *x)
 {
@@ -250,11 +306,12 @@ static void keys(struct exec *x)
     struct bytes name;
     uint64_t position;
     enum type key_type;
-    if (long_read_takes_keys(x, UINT64_MAX))
+    const int64_t slot = slot_of_matches(x, x->args[1]);
+    if (spares_walk(x, slot))
         return;
     const size_t begun = reply_array_begin(x);
     size_t count = 0;
-    const struct positions range = positions_of(slot_of_matches(x, x->args[1]));
+    const struct positions range = positions_of(slot);
     keyspace_walk(x->keyspace, &cursor, x->db, range.first);
     while (long_read_goes_on(x) && key_cursor_next(&cursor, &name, &position, &key_type) &&
            position < range.end)

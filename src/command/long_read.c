@@ -15,6 +15,7 @@
 /* Rows that are not flushed must be copied for the view. Where they are more than these and half
  * of all, the read is one of memory, and hardly takes longer than the copy. */
 #define DIRTY_ROWS 1024
+#define LOOKUP_ROWS 16 /* of a walk take as long as one look-up in the store */
 #define PARTS_MAX 16 /* each holds a view; further ones run in the data loop */
 
 /* One command. */
@@ -120,6 +121,15 @@ bool long_read_takes_keys(struct exec *x, uint64_t count)
         return false;
     const uint64_t row_bytes = MIN(keyspace_used_bytes(x->keyspace) / keys, OBJECT_PACKED_BYTES);
     return long_read_takes(x, MIN(count, keys), MIN(count, keys) * row_bytes);
+}
+
+bool long_read_takes_unnamed(struct exec *x, uint64_t count)
+{
+    const uint64_t work = LOOKUP_ROWS * count;
+    if (x->is_taken || x->rehearsal != NULL || !is_long(x, work) ||
+        cache_has_all(keyspace_cache(x->keyspace)))
+        return x->is_taken;
+    return add_part(x, view_open_all(x->keyspace, x->db, DIRTY_ROWS + work));
 }
 
 void long_read_leave_out(struct exec *x, const struct reply *before, size_t size)

@@ -30,14 +30,16 @@ bool long_read_takes_lookups(struct exec *x, uint64_t rows, uint64_t bytes);
 bool long_read_takes_part(struct exec *x, const struct object *o, uint64_t count);
 /* The same for a walk over count keys of the database. */
 bool long_read_takes_keys(struct exec *x, uint64_t count);
+/* The same for look-ups of count keys that it does not name, and that memory seems to lack. */
+bool long_read_takes_unnamed(struct exec *x, uint64_t count);
 /* The same before each step of a walk whose end is not known: it has come over count elements. */
 static inline bool long_read_takes_rest(struct exec *x, const struct object *o, uint64_t count)
 {
     return (count & (count - 1)) == 0 && long_read_takes_part(x, o, 2 * count);
 }
 
-/* Before each key of a walk over a database, which can take minutes. false: nobody wants the reply
- * any more, the command may end with any. */
+/* Before each key of a database that it comes to, which can take minutes. false: nobody wants the
+ * reply any more, the command may end with any. */
 bool long_read_goes_on(struct exec *x);
 
 /* After a command of a transaction that was taken. before, size: of the reply when it began. */

@@ -19,6 +19,9 @@
 #include "command/table.h"
 #include "command/zset.h"
 
+#define MISSES_MAX 32     /* look-ups in the store, after which a worker may do all of them */
+#define LOOKUPS_KEPT 4096 /* whose rows a worker keeps in memory */
+
 struct element {
     struct bytes value; /* memory of the request */
     double score;
@@ -35,6 +38,8 @@ struct sorting {
     struct element *at;
     uint64_t count;     /* of the elements loaded, */
     uint64_t from, to;  /* of which these are the result */
+    uint64_t lookups;   /* of keys by patterns, that are still to come */
+    uint64_t misses;    /* cache_misses() from which on a worker is asked; UINT64_MAX: it was */
 };
 
 /* --- arguments -------------------------------------------------------------------------------- */
@@ -206,14 +211,41 @@ static size_t find_arrow(struct bytes pattern, size_t star)
     return pattern.size;
 }
 
+static uint32_t gets_with_star(const struct exec *x, const struct sorting *s)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < s->get_count; i++)
+        count += has_star(x->args[s->gets[i]]);
+    return count;
+}
+
+static bool weighs_by_keys(const struct sorting *s)
+{
+    return s->by > 0 && !s->unsorted;
+}
+
+/* Before each look-up. false: what it would find is of no matter. */
+static bool goes_on(struct exec *x, struct sorting *s)
+{
+    struct cache *cache = keyspace_cache(x->keyspace);
+    if (cache_misses(cache) >= s->misses) {
+        s->misses = UINT64_MAX;
+        long_read_takes_unnamed(x, s->lookups);
+    }
+    if (s->lookups-- % LOOKUPS_KEPT == 0 && x->is_in_worker)
+        cache_turn(cache); /* no key is open, and the cache is its own */
+    return !x->is_taken && rehearsal_goes_on(x) && long_read_goes_on(x);
+}
+
 /* What pattern means of value: itself, a string, or a field of a hash. False: there is no such
  * thing. *found: memory of the request. */
-static bool look_up(struct exec *x, struct bytes pattern, struct bytes value, struct bytes *found)
+static bool look_up(struct exec *x, struct sorting *s, struct bytes pattern, struct bytes value,
+                    struct bytes *found)
 {
     *found = value;
     if (searched_size(pattern) == 1 && *bytes_data(pattern) == '#')
         return true;
-    if (!has_star(pattern) || !rehearsal_goes_on(x))
+    if (!has_star(pattern) || !goes_on(x, s))
         return false;
     const uint8_t *text = pattern.data;
     const size_t star = (size_t)((const uint8_t *)memchr(text, '*', pattern.size) - text);
@@ -263,7 +295,7 @@ static bool weigh(struct exec *x, struct sorting *s)
     for (uint64_t i = 0; i < s->count && !room_is_over(x); i++) {
         struct element *e = &s->at[i];
         struct bytes weight = e->value;
-        if (s->by > 0 && !look_up(x, x->args[s->by], e->value, &weight))
+        if (s->by > 0 && !look_up(x, s, x->args[s->by], e->value, &weight))
             continue;
         if (!s->alpha) {
             are_numbers = to_score(weight, &scratch, &e->score) && are_numbers;
@@ -316,7 +348,7 @@ static void reverse(struct sorting *s)
 
 static bool sort_elements(struct exec *x, struct sorting *s)
 {
-    if (!weigh(x, s))
+    if (!weigh(x, s) || x->is_taken)
         return false;
     qsort(s->at, s->count, sizeof(*s->at),
           !s->alpha ? compare_scores : s->by == 0 ? compare_values : compare_words);
@@ -332,7 +364,7 @@ static uint64_t result_size(const struct sorting *s)
     return (s->to - s->from) * MAX(s->get_count, 1);
 }
 
-static void reply_result(struct exec *x, const struct sorting *s)
+static void reply_result(struct exec *x, struct sorting *s)
 {
     if (!reply_is_charged(x))
         return;
@@ -342,7 +374,7 @@ static void reply_result(struct exec *x, const struct sorting *s)
             reply_bulk(x, s->at[i].value);
         for (uint32_t j = 0; j < s->get_count; j++) {
             struct bytes found;
-            if (look_up(x, x->args[s->gets[j]], s->at[i].value, &found))
+            if (look_up(x, s, x->args[s->gets[j]], s->at[i].value, &found))
                 reply_bulk(x, found);
             else
                 reply_null(x);
@@ -350,14 +382,14 @@ static void reply_result(struct exec *x, const struct sorting *s)
     }
 }
 
-static void push_result(struct exec *x, const struct sorting *s, struct object *list)
+static void push_result(struct exec *x, struct sorting *s, struct object *list)
 {
     for (uint64_t i = s->from; i < s->to && !room_is_over(x); i++) {
         if (s->get_count == 0)
             list_push(x, list, LIST_RIGHT, s->at[i].value);
         for (uint32_t j = 0; j < s->get_count; j++) {
             struct bytes found;
-            if (!look_up(x, x->args[s->gets[j]], s->at[i].value, &found))
+            if (!look_up(x, s, x->args[s->gets[j]], s->at[i].value, &found))
                 found = BYTES("");
             list_push(x, list, LIST_RIGHT, found);
         }
@@ -366,7 +398,7 @@ static void push_result(struct exec *x, const struct sorting *s, struct object *
 
 /* The destination may be the source, or one of the keys that GET reads: those still see the old
  * value. */
-static void store_result(struct exec *x, const struct sorting *s)
+static void store_result(struct exec *x, struct sorting *s)
 {
     struct object list;
     const uint64_t size = result_size(s);
@@ -384,12 +416,13 @@ static void store_result(struct exec *x, const struct sorting *s)
     reply_int64(x, (int64_t)size);
 }
 
-/* The view of a long read does not have the keys that patterns name. */
 static bool is_long(struct exec *x, const struct sorting *s, const struct object *o)
 {
     const bool loads_part = s->unsorted && o->type != TYPE_SET && s->limit >= 0;
-    return (x->rehearsal != NULL || (s->by == 0 && s->get_count == 0)) &&
-           long_read_takes_part(x, o, loads_part ? (uint64_t)s->limit : object_count(o));
+    const uint64_t count = MIN(loads_part ? (uint64_t)s->limit : UINT64_MAX, object_count(o));
+    if (x->rehearsal != NULL || (!weighs_by_keys(s) && gets_with_star(x, s) == 0))
+        return long_read_takes_part(x, o, count);
+    return count >= LONG_READ_ROWS && long_read_takes_unnamed(x, count);
 }
 
 static void sort_key(struct exec *x, bool may_store)
@@ -410,6 +443,8 @@ static void sort_key(struct exec *x, bool may_store)
     object_close(&o);
     if (is_taken)
         return;
+    s.lookups = (weighs_by_keys(&s) ? s.count : 0) + (s.to - s.from) * gets_with_star(x, &s);
+    s.misses = cache_misses(keyspace_cache(x->keyspace)) + MISSES_MAX;
     if (!s.unsorted && !sort_elements(x, &s))
         return;
     if (s.store > 0 && x->rehearsal == NULL)

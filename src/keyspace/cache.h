@@ -190,9 +190,12 @@ uint64_t cache_cursor_leap(struct cache_cursor *cursor, uint64_t count, struct b
 void cache_cursor_close(struct cache_cursor *cursor);
 
 /* The rows that begin with one of prefixes (size:4 bytes ...), as they are now. NULL: more than
- * about dirty_max of them are not in the store yet. Close it before the cache is reset. */
+ * about dirty_max of them are not in the store yet. Close it before the cache is reset.
+ * part_of: what is copied of the value of such a row; NULL: all. */
 struct cache_view;
-struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_t dirty_max);
+typedef struct bytes cache_view_part(struct bytes key, struct bytes value);
+struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_t dirty_max,
+                                   cache_view_part *part_of);
 /* A new cache with these rows; once, by any thread. Free it before the view is closed. */
 struct cache *cache_view_load(struct cache_view *v);
 void cache_view_close(struct cache_view *v);

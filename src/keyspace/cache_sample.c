@@ -8,15 +8,14 @@
 
 static size_t bucket_behind(const struct cache *c, size_t bucket, size_t count)
 {
-    return (bucket + count) % table_bucket_count(&c->table);
+    const size_t all = table_bucket_count(&c->table);
+    return bucket + count < all ? bucket + count : (bucket + count) % all;
 }
 
 static void ask_ahead(const struct cache *c, size_t bucket)
 {
     table_ask(&c->table, (uint32_t)bucket_behind(c, bucket, BUCKETS_AHEAD));
-    const size_t next = bucket_behind(c, bucket, ROWS_AHEAD);
-    for (size_t place = table_bucket_size(&c->table, next); place-- > 0;)
-        node_ask(table_at(&c->table, next, place));
+    table_ask_all_in(&c->table, bucket_behind(c, bucket, ROWS_AHEAD));
 }
 
 /* Enters the next bucket that has all its rows; false: there is none, or few have. */

@@ -21,6 +21,7 @@ struct pass {
     struct cache *cache;
     struct bytes prefix;
     struct buf *copies;
+    cache_view_part *part_of;
     size_t rows;
 };
 
@@ -35,10 +36,11 @@ static void copy_row(struct pass *p, const struct row *row)
 {
     if (row->is_replaced || !bytes_has_prefix(row_key(row), p->prefix))
         return;
+    const struct bytes key = row_key(row), value = bytes_of(row_value(row), row->value_size);
     if (row->is_absent || row_is_void(p->cache, row))
-        append_copy(p->copies, COPY_DEL, row_key(row), BYTES_NONE);
+        append_copy(p->copies, COPY_DEL, key, BYTES_NONE);
     else
-        append_copy(p->copies, COPY_PUT, row_key(row), bytes_of(row_value(row), row->value_size));
+        append_copy(p->copies, COPY_PUT, key, p->part_of == NULL ? value : p->part_of(key, value));
 }
 
 static void pass_group(struct pass *p, const struct sorted *rows)
@@ -73,9 +75,9 @@ static void pass_level(struct pass *p, struct level *l)
 }
 
 /* A cut that runs is copied too: the snapshot may be of before or after its ingest. */
-static size_t pass_all(struct cache *c, struct bytes prefixes, struct buf *copies)
+static size_t pass_all(struct pass p, struct bytes prefixes)
 {
-    struct pass p = {.cache = c, .copies = copies};
+    struct cache *c = p.cache;
     struct reader r;
     for (reader_init(&r, prefixes); reader_left(&r) > 0;) {
         p.prefix = reader_sized(&r);
@@ -86,9 +88,10 @@ static size_t pass_all(struct cache *c, struct bytes prefixes, struct buf *copie
     return p.rows;
 }
 
-struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_t dirty_max)
+struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_t dirty_max,
+                                   cache_view_part *part_of)
 {
-    if (pass_all(c, prefixes, NULL) > dirty_max)
+    if (pass_all((struct pass){.cache = c}, prefixes) > dirty_max)
         return NULL;
     struct cache_view *v = xcalloc(1, sizeof(*v));
     v->snapshot = kv_snapshot(c->kv);
@@ -96,7 +99,7 @@ struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_
     for (size_t i = 0; i < c->ranges.count; i++)
         if (c->ranges.all[i].epoch > c->clean_epoch)
             append_copy(&v->copies, COPY_RANGE, c->ranges.all[i].from, c->ranges.all[i].to);
-    pass_all(c, prefixes, &v->copies);
+    pass_all((struct pass){.cache = c, .copies = &v->copies, .part_of = part_of}, prefixes);
     queue_push_back(&c->views, &v->node);
     return v;
 }

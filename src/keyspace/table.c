@@ -225,6 +225,13 @@ void table_ask_ahead(const struct table *t, size_t bucket)
             __builtin_prefetch(table_node(&b->slots[i]));
 }
 
+void table_ask_all_in(const struct table *t, size_t bucket)
+{
+    for (const struct table_bucket *b = bucket_at(t, bucket); b != NULL; b = more_of(b))
+        for (size_t i = size_of(b); i-- > 0;)
+            node_ask(table_node(&b->slots[i]));
+}
+
 static void put_at(struct table_bucket *b, size_t i, uint8_t tag, struct table_slot slot)
 {
     b->tags[i] = tag;

@@ -99,6 +99,7 @@ static inline void node_ask(const struct table_node *n)
     __builtin_prefetch(n);
     __builtin_prefetch((const uint8_t *)n + 64);
 }
+void table_ask_all_in(const struct table *t, size_t bucket); /* node_ask() */
 /* The item that most likely has this hash, for hints alone; NULL: there is none. */
 struct table_node *table_guess(const struct table *t, uint32_t hash);
 

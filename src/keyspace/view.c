@@ -25,15 +25,6 @@ static void add_key(struct keyspace *k, uint32_t db, struct bytes name, struct b
         buf_append_sized(prefixes, bytes_of(items, sizeof(items)));
 }
 
-static void add_database(struct keyspace *k, uint32_t db, struct buf *prefixes)
-{
-    uint8_t keys[5] = {'K'};
-    put_be32(keys + 1, keyspace_database_number(k, db));
-    buf_append_sized(prefixes, bytes_of(keys, sizeof(keys)));
-    if (k->now_counters.databases[db].timed > 0) /* a hash is gone with its last field */
-        buf_append_sized(prefixes, BYTES("I"));
-}
-
 /* One is enough: the entry that expires it takes the log clock past the others. */
 static void note_first_due(struct keyspace *k)
 {
@@ -52,22 +43,10 @@ static void note_first_due(struct keyspace *k)
     cache_cursor_close(&cursor);
 }
 
-struct view *view_open(struct keyspace *k, uint32_t db, const struct bytes *names, size_t count,
-                       size_t dirty_max)
+static struct view *view_of(const struct keyspace *k, struct cache_view *rows)
 {
-    CHECK(k->is_reading);
-    struct buf prefixes = {0};
-    for (size_t i = 0; i < count; i++)
-        add_key(k, db, names[i], &prefixes);
-    if (count == 0)
-        add_database(k, db, &prefixes);
-    struct cache_view *rows = cache_view_open(k->cache, buf_bytes(&prefixes), dirty_max);
-    buf_clear(&prefixes);
     if (rows == NULL)
         return NULL;
-    if (count == 0)
-        note_first_due(k);
-
     struct view *v = xmalloc(sizeof(*v));
     struct keyspace *copy = xcalloc(1, sizeof(*copy));
     memcpy(copy->hash_key, k->hash_key, sizeof(k->hash_key));
@@ -77,6 +56,54 @@ struct view *view_open(struct keyspace *k, uint32_t db, const struct bytes *name
     copy->due_rule = k->due_rule;
     *v = (struct view){rows, copy};
     return v;
+}
+
+/* What tells whether a key is there: of a hash with deadlines also its fields. */
+static struct bytes without_value(struct bytes key, struct bytes row)
+{
+    struct meta m;
+    if (bytes_data(key)[0] != 'K')
+        return row;
+    meta_decode(key, row, &m);
+    const bool is_timed = m.type == TYPE_HASH && m.fields.size > 0;
+    return bytes_of(row.data, row.size - (is_timed ? 0 : m.payload.size));
+}
+
+static struct view *open_database(struct keyspace *k, uint32_t db, bool with_values,
+                                  size_t dirty_max)
+{
+    CHECK(k->is_reading);
+    struct buf prefixes = {0};
+    uint8_t keys[5] = {'K'};
+    put_be32(keys + 1, keyspace_database_number(k, db));
+    buf_append_sized(&prefixes, bytes_of(keys, sizeof(keys)));
+    if (with_values || keyspace_timed(k, db) > 0) /* a hash is gone with its last field */
+        buf_append_sized(&prefixes, BYTES("I"));
+    struct cache_view *rows = cache_view_open(k->cache, buf_bytes(&prefixes), dirty_max,
+                                              with_values ? NULL : without_value);
+    buf_clear(&prefixes);
+    if (rows != NULL)
+        note_first_due(k);
+    return view_of(k, rows);
+}
+
+struct view *view_open_all(struct keyspace *k, uint32_t db, size_t dirty_max)
+{
+    return open_database(k, db, true, dirty_max);
+}
+
+struct view *view_open(struct keyspace *k, uint32_t db, const struct bytes *names, size_t count,
+                       size_t dirty_max)
+{
+    CHECK(k->is_reading);
+    if (count == 0)
+        return open_database(k, db, false, dirty_max);
+    struct buf prefixes = {0};
+    for (size_t i = 0; i < count; i++)
+        add_key(k, db, names[i], &prefixes);
+    struct cache_view *rows = cache_view_open(k->cache, buf_bytes(&prefixes), dirty_max, NULL);
+    buf_clear(&prefixes);
+    return view_of(k, rows);
 }
 
 void view_close(struct view *v)

@@ -16,6 +16,8 @@ struct view;
  * (keyspace_met_due); for named keys the caller has done so by opening them. */
 struct view *view_open(struct keyspace *k, uint32_t db, const struct bytes *names, size_t count,
                        size_t dirty_max);
+/* The same of all keys of db with their values. */
+struct view *view_open_all(struct keyspace *k, uint32_t db, size_t dirty_max);
 void view_close(struct view *v);
 
 /* Once. The keyspace is read-only, and wrong about all that was not asked for. */

@@ -21,7 +21,8 @@ READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 
          "XREAD BLOCK 0 STREAMS none stream stream $ 5 19000", "SORT set ALPHA DESC LIMIT 5 9", "BITPOS zeros 1", "GETRANGE string 9 -9",
          "GEOSEARCH places FROMLONLAT 10 5 BYRADIUS 5000 km ASC COUNT 9", "GEORADIUS places 10 5 5000 km WITHDIST",
          "ARGETRANGE array 0 50000", "ARSCAN array 0 50000", "AROP array 0 50000 SUM", "ARGREP array - + EXACT 19999",
-         "XPENDING stream g IDLE 99999999 - + 1"]
+         "XPENDING stream g IDLE 99999999 - + 1", "SORT list BY key:* DESC LIMIT 0 9 GET # GET key:*",
+         "SORT_RO zset BY nosort GET #"]
 
 
 def worker_ns(node: Node) -> int:

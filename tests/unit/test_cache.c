@@ -351,7 +351,7 @@ static void open_view(struct run *r, size_t i)
     r->prefix = buf_bytes(&r->model.keys[i]);
     r->prefix.size = 1 + prng_below(&r->prng, r->prefix.size);
     buf_append_sized(&prefixes, r->prefix);
-    r->view = cache_view_open(r->cache, buf_bytes(&prefixes), SIZE_MAX);
+    r->view = cache_view_open(r->cache, buf_bytes(&prefixes), SIZE_MAX, NULL);
     buf_clear(&prefixes);
     for (size_t n = 0; n < KEYS; n++)
         copy_row(&r->viewed, &r->model, n);

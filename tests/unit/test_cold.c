@@ -728,6 +728,59 @@ static void a_worker_reads_what_is_purged_and_a_snapshot_waits_for_it(void **sta
     sw_clear(&w);
 }
 
+/* The list is newer than the last flush, so its rehearsal brings none of the keys. */
+static void a_sort_whose_keys_are_cold_goes_on_in_a_worker(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    char text[64];
+    begin(&w);
+    for (int i = 0; i < 100; i++) {
+        snprintf(text, sizeof(text), "HSET h%d f0 %d", i, 100 - i);
+        sw_write(&w, NULL, text);
+    }
+    forget_rows(&w);
+    for (int i = 0; i < 100; i++) {
+        snprintf(text, sizeof(text), "RPUSH list %d", i);
+        sw_write(&w, NULL, text);
+    }
+    write_now(&w, "RENAME h h5");
+    write_now(&w, "HSET h5 f0 -7");
+    sw_read(&w, &r, "SORT list BY h*->f0 LIMIT 0 2 GET # GET h*->f0");
+    turns(&w);
+    fetch_all(&w); /* its rehearsal */
+    assert_int_equal(w.shard->long_count, 1);
+    sw_write(&w, NULL, "HSET h5 f0 1000");
+    turns(&w);
+    fetch_all(&w);
+    assert_string_equal(sw_reply(&r), "*4\r\n$1\r\n5\r\n$2\r\n-7\r\n$2\r\n99\r\n$1\r\n1\r\n");
+    end(&w, &r, 1);
+}
+
+/* The view of a database's names has no values of rows that are not flushed, but for these. */
+static void keys_in_a_worker_knows_which_hashes_have_fields_left(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin(&w);
+    sw_raise_level(&w, FEATURE_LEVEL_MAX);
+    const struct bytes off[] = {BYTES("active-expire"), BYTES("no")};
+    shard_write_own(w.shard, &(struct request){.kind = REQ_SETTING, .args = off, .arg_count = 2});
+    write_now(&w, "HSETEX x PX 60000 FIELDS 1 f 1");
+    write_now(&w, "HSETEX y PX 60000 FIELDS 1 f 1");
+    write_now(&w, "HSET y stays 1");
+    w.wall_ms += 61000;
+    write_now(&w, "SET a 2");
+    sw_read(&w, &r, "KEYS [xy]");
+    turns(&w);
+    assert_int_equal(w.shard->long_count, 1);
+    fetch_all(&w);
+    assert_string_equal(sw_reply(&r), "*1\r\n$1\r\ny\r\n");
+    end(&w, &r, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -758,6 +811,8 @@ int main(void)
         cmocka_unit_test(a_long_read_leaves_out_only_what_the_log_has_expired),
         cmocka_unit_test(randomkey_looks_among_many_due_keys_in_a_worker),
         cmocka_unit_test(a_worker_reads_what_is_purged_and_a_snapshot_waits_for_it),
+        cmocka_unit_test(a_sort_whose_keys_are_cold_goes_on_in_a_worker),
+        cmocka_unit_test(keys_in_a_worker_knows_which_hashes_have_fields_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

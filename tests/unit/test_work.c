@@ -147,6 +147,58 @@ static void trimming_what_is_acknowledged_does_not_walk_the_backlog(void **state
     world_clear(&w);
 }
 
+/* --- KEYS ------------------------------------------------------------------------------------- */
+
+/* Of a database with keys that are flushed, changed, deleted and due. *rows: that it walked. */
+static char *keys_in_entry(size_t cache_bytes, const char *last, uint64_t *charge, uint32_t *rows)
+{
+    struct world w;
+    char text[64];
+    world_init(&w, cache_bytes);
+    world_raise_level(&w, FEATURE_LEVEL_MAX);
+    run(&w, "SET k1:flushed 1");
+    run(&w, "FLUSHDB");
+    for (int i = 0; i < MANY; i++) {
+        snprintf(text, sizeof(text), "SET k%d v PX %d", i, i % 3 == 0 ? 1000 : 9000);
+        run(&w, text);
+    }
+    world_flush(&w);
+    cache_turn(w.cache);
+    run(&w, "RENAME k10 k1:renamed");
+    run(&w, "MOVE k11 1");
+    run(&w, "HSET hash f 1");
+    run(&w, last);
+    w.clock_ms += 2000;
+    const uint64_t before = keyspace_touched(w.k);
+    rows_passed = 0;
+    char *reply = strdup(run(&w, "KEYS k1*"));
+    *charge = keyspace_touched(w.k) - before;
+    *rows = rows_passed;
+    world_clear(&w);
+    return reply;
+}
+
+static void keys_found_in_memory_are_those_of_a_walk_at_the_same_charge(void **state)
+{
+    (void)state;
+    static const char *const lasts[] = {"DEL k2", "HPEXPIRE hash 9000 FIELDS 1 f",
+                                        "HPEXPIRE hash 1000 FIELDS 1 f"};
+    for (size_t i = 0; i < ARRAY_COUNT(lasts); i++) {
+        uint64_t charges[2];
+        uint32_t rows[2];
+        char *walked = keys_in_entry(0, lasts[i], &charges[0], &rows[0]);
+        char *found = keys_in_entry(CACHE_BYTES, lasts[i], &charges[1], &rows[1]);
+        assert_memory_equal(walked, "*7\r\n", 4);
+        assert_string_equal(found, walked);
+        assert_in_range(charges[0], MANY - 1, 2 * MANY);
+        assert_int_equal(charges[1], charges[0]);
+        assert_true(rows[0] >= MANY - 1);
+        assert_int_equal(rows[1], i < 2 ? 0 : rows[0]);
+        free(walked);
+        free(found);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +206,7 @@ int main(void)
         cmocka_unit_test(refused_libraries_leave_no_function_behind),
         cmocka_unit_test(an_entry_is_offered_to_no_more_than_can_have_it),
         cmocka_unit_test(trimming_what_is_acknowledged_does_not_walk_the_backlog),
+        cmocka_unit_test(keys_found_in_memory_are_those_of_a_walk_at_the_same_charge),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
