@@ -101,13 +101,21 @@ static enum direction direction_of(int64_t number)
     return number < 0 ? BACKWARD : FORWARD;
 }
 
+/* A search compares each value, and needs none afterwards. */
+static void begin_search(struct object *list, struct object_cursor *cursor,
+                         enum direction direction)
+{
+    list_seek(list, cursor, direction == FORWARD ? 0 : object_count(list) - 1, direction);
+    object_cursor_lend(cursor);
+}
+
 /* The elements of that value, but not more than limit. list is not empty. */
 static uint64_t count_equal(struct object *list, struct bytes wanted, uint64_t limit)
 {
     struct object_cursor cursor;
     struct bytes value;
     uint64_t position, count = 0;
-    list_seek(list, &cursor, 0, FORWARD);
+    begin_search(list, &cursor, FORWARD);
     while (count < limit && list_next(&cursor, &position, &value))
         count += bytes_equal(value, wanted);
     object_cursor_close(&cursor);
@@ -120,10 +128,10 @@ static uint64_t erase_equal(struct exec *x, struct object *list, struct bytes wa
     struct object_cursor cursor;
     struct bytes value;
     uint64_t position, count = 0;
-    list_seek(list, &cursor, direction == FORWARD ? 0 : object_count(list) - 1, direction);
+    begin_search(list, &cursor, direction);
     while (count < limit && list_next(&cursor, &position, &value))
         if (bytes_equal(value, wanted)) {
-            list_erase(list, position, value);
+            list_erase(list, position, wanted);
             count++;
         }
     object_cursor_close(&cursor);
@@ -163,7 +171,7 @@ static bool find(struct object *list, struct bytes wanted, uint64_t *index)
     struct bytes value;
     uint64_t position;
     bool found = false;
-    list_seek(list, &cursor, 0, FORWARD);
+    begin_search(list, &cursor, FORWARD);
     for (*index = 0; !found && list_next(&cursor, &position, &value); *index += !found)
         found = bytes_equal(value, wanted);
     object_cursor_close(&cursor);
@@ -241,7 +249,7 @@ static uint64_t reply_matches(struct exec *x, struct object *list, const struct 
     uint64_t found = 0, position;
     struct object_cursor cursor;
     struct bytes value;
-    list_seek(list, &cursor, direction == FORWARD ? 0 : count - 1, direction);
+    begin_search(list, &cursor, direction);
     for (uint64_t i = 0; found < limit && i < looked_at && !long_read_takes_rest(x, list, i); i++) {
         const bool is_there = list_next(&cursor, &position, &value);
         CHECK(is_there);

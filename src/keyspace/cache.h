@@ -138,6 +138,7 @@ struct cache_cursor {
     } image;
     enum direction direction;
     bool inclusive;            /* key itself may be next */
+    bool lends;                /* its user needs no value once that row has changed */
     bool is_small, is_large, is_last, skips_store, has_image, has_windows;
     bool below_is_set, below_is_valid, below_is_taken; /* it stands on what was given last */
     uint64_t below_passed;     /* deleted rows in the store on the way to where below stands */

@@ -472,12 +472,15 @@ static void take(struct cache_cursor *cursor, const struct row *row, struct byte
         cursor->place = key;
 }
 
+/* The store stays on its row until the next step. */
 static struct bytes value_of(struct cache_cursor *cursor, const struct row *row)
 {
-    if (row == NULL && cursor->has_image)
+    if (row == NULL)
         return below_value(cursor);
-    buf_set(&cursor->value, row == NULL ? kv_iterator_value(cursor->below)
-                                        : bytes_of(row_value(row), row->value_size));
+    const struct bytes value = bytes_of(row_value(row), row->value_size);
+    if (cursor->lends || cursor->cache->read_only)
+        return value;
+    buf_set(&cursor->value, value);
     return buf_bytes(&cursor->value);
 }
 

@@ -215,6 +215,8 @@ struct object_cursor {
 void object_seek(struct object *o, struct object_cursor *cursor, uint8_t space, struct bytes from,
                  enum direction direction);
 bool object_next(struct object_cursor *cursor, struct bytes *subkey, struct bytes *value);
+/* From now on a value is borrowed only until its element changes, which saves a copy. */
+void object_cursor_lend(struct object_cursor *cursor);
 /* As count steps, for which there are elements; returns the last one's subkey. */
 struct bytes object_skip(struct object_cursor *cursor, uint64_t count);
 void object_cursor_close(struct object_cursor *cursor);

@@ -161,6 +161,12 @@ bool object_next(struct object_cursor *cursor, struct bytes *subkey, struct byte
     return false;
 }
 
+void object_cursor_lend(struct object_cursor *cursor)
+{
+    if (!cursor->packed)
+        cursor->rows.lends = true;
+}
+
 struct bytes object_skip(struct object_cursor *cursor, uint64_t count)
 {
     struct bytes subkey = BYTES_NONE, value;

@@ -37,7 +37,9 @@ void window_draft_begin(struct window_draft *d, struct bytes edge, bool forward)
 
 bool window_draft_add(struct window_draft *d, struct bytes key, struct bytes value)
 {
-    if (d->count == WINDOW_ROWS || d->data.size + key.size + value.size > WINDOW_BYTES)
+    const bool is_large = d->takes_large && d->count < LARGE_WINDOW_ROWS;
+    if (d->count == WINDOW_ROWS ||
+        d->data.size + key.size + value.size > (is_large ? UINT16_MAX : WINDOW_BYTES))
         return false;
     const struct window_row row = {(uint16_t)d->data.size, (uint16_t)key.size,
                                    (uint16_t)value.size};
@@ -75,8 +77,7 @@ static struct window *window_new(struct kv_range range, uint32_t count, struct b
                                  struct bytes second)
 {
     const size_t bounds = range.from.size + range.to.size, data = first.size + second.size;
-    if (count > WINDOW_ROWS || MAX(bounds, data) > WINDOW_BYTES ||
-        bytes_compare(range.from, range.to) >= 0)
+    if (count > WINDOW_ROWS || bounds > WINDOW_BYTES || bytes_compare(range.from, range.to) >= 0)
         return NULL;
     const size_t head = sizeof(struct window) + count * sizeof(struct window_row);
     struct window *w = xmalloc(head + bounds + data);
@@ -119,7 +120,8 @@ struct window *window_of_rows(const struct window_draft *d)
 
 struct window *window_join(const struct window *low, const struct window *high)
 {
-    if (!bytes_equal(low->range.to, high->range.from))
+    if (!bytes_equal(low->range.to, high->range.from) ||
+        data_of(low).size + data_of(high).size > WINDOW_BYTES)
         return NULL;
     const struct kv_range range = {low->range.from, high->range.to};
     struct window *w = window_new(range, low->count + high->count, data_of(low), data_of(high));

@@ -11,6 +11,9 @@
 
 #define WINDOW_ROWS 128
 #define WINDOW_BYTES ((size_t)16 << 10) /* of keys and values; as much again of its bounds */
+#define LARGE_WINDOW_ROWS 8 /* a draft that takes large rows has room for so many at least */
+/* Copying a row of 40 KB into new memory takes as long as ten steps over it in the store. */
+#define LARGE_ROW_BYTES_MAX ((size_t)UINT16_MAX / LARGE_WINDOW_ROWS)
 
 struct window {
     struct kv_range range;
@@ -48,7 +51,7 @@ void window_edge_behind(struct buf *edge, struct bytes key, bool forward);
 struct window_draft {
     struct buf near, data, rows;
     uint32_t count;
-    bool forward;
+    bool forward, takes_large;
 };
 
 void window_draft_begin(struct window_draft *d, struct bytes edge, bool forward);

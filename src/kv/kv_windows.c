@@ -14,7 +14,7 @@
 #define SEEK_ROWS (WINDOW_ROWS / HOT_SEEKS)
 #define COPY_ROWS_MIN 8 /* smaller windows cost more than they save */
 #define COPY_EVERY 17 /* seeks, without room; a prime, so that the walks of a command take turns */
-#define ROW_BYTES_MAX (WINDOW_BYTES / 8) /* of larger rows too few would fit */
+#define ROW_BYTES_MAX (WINDOW_BYTES / 8) /* larger rows are not read ahead */
 /* Deleted rows that earn an empty one. window_read() counts their older versions too. */
 #define EMPTY_ROWS (KV_NEAR_ROWS / 4)
 
@@ -186,6 +186,12 @@ static bool has_room(const struct kv_windows *all)
     return all->set.bytes + 2 * WINDOW_BYTES <= all->set.bytes_max;
 }
 
+/* They save less time for their memory, so they displace nothing. */
+static bool has_room_for_large(const struct kv_windows *all)
+{
+    return all->set.bytes + 3 * LARGE_WINDOW_ROWS * LARGE_ROW_BYTES_MAX <= all->set.bytes_max;
+}
+
 static void keep(struct walk *w, struct window *window)
 {
     if (window != NULL)
@@ -196,8 +202,10 @@ static void keep(struct walk *w, struct window *window)
 
 static void copy_row(struct walk *w, struct bytes key, struct bytes value)
 {
-    const bool is_small = key.size + value.size <= ROW_BYTES_MAX;
-    if (is_small && window_draft_add(&w->draft, key, value))
+    w->draft.takes_large = has_room_for_large(w->all);
+    const bool is_kept =
+        key.size + value.size <= (w->draft.takes_large ? LARGE_ROW_BYTES_MAX : ROW_BYTES_MAX);
+    if (is_kept && window_draft_add(&w->draft, key, value))
         return;
     window_edge_behind(&w->edge, key, !w->forward);
     const bool is_of_use = w->copy == COPY_DELETED || (w->copy == COPY_ROWS && w->draft.count > 0);
@@ -205,10 +213,10 @@ static void copy_row(struct walk *w, struct bytes key, struct bytes value)
     if (!has_room(w->all))
         return;
     w->copy = COPY_ROWS;
-    if (!is_small)
+    if (!is_kept)
         window_edge_behind(&w->edge, key, w->forward);
     window_draft_begin(&w->draft, buf_bytes(&w->edge), w->forward);
-    if (is_small)
+    if (is_kept)
         window_draft_add(&w->draft, key, value);
 }
 

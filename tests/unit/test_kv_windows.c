@@ -125,7 +125,7 @@ static void walk_by_chance(struct world *w, struct prng *chance)
 
 static void walks_see_what_the_database_has(enum place_kind kind)
 {
-    static const size_t value_sizes[] = {0, 0, 0, 500, 2 * WINDOW_BYTES};
+    static const size_t value_sizes[] = {0, 0, 0, 500, 2 * WINDOW_BYTES, 0, 0, 0, 500, 7000};
     for (uint64_t seed = 1; seed <= 4; seed++) {
         const size_t bytes_max = seed % 2 == 0 ? ROOMY : 2 * WINDOW_BYTES;
         struct world w;
@@ -134,7 +134,7 @@ static void walks_see_what_the_database_has(enum place_kind kind)
         begin(&w, kind, bytes_max);
         for (size_t i = 0; i < 10; i++)
             set_rows(&w, (uint32_t)prng_below(&chance, KEYS / 2),
-                     1 + (uint32_t)prng_below(&chance, i % 5 == 4 ? 3 : 400), value_sizes[i % 5]);
+                     1 + (uint32_t)prng_below(&chance, i % 5 == 4 ? 3 : 400), value_sizes[i]);
         for (int i = 0; i < 15; i++) {
             walk_by_chance(&w, &chance);
             assert_in_range(kv_windows_bytes(w.windows), 1, bytes_max);
@@ -227,6 +227,23 @@ static void rows_that_were_walked_are_not_read_again(void **state)
         assert_int_equal(reads_of_walk(&w, 0, KEYS, true), 0);
         assert_int_equal(reads_of_walk(&w, KEYS - 1, KEYS, false), 0);
         assert_in_range(kv_windows_bytes(w.windows), 14 * KEYS, 24 * KEYS); /* they were joined */
+        end(&w);
+    }
+}
+
+static void large_rows_are_kept_where_they_displace_nothing(void **state)
+{
+    (void)state;
+    static const size_t sizes[] = {3000, 8000, LARGE_ROW_BYTES_MAX};
+    for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
+        struct world w;
+        begin(&w, PLACE_MEM, ROOMY);
+        set_rows(&w, 1000, 200, sizes[i]);
+        assert_int_equal(reads_of_walk(&w, 0, 1030, true), 1);
+        assert_int_equal(reads_of_walk(&w, 1029, 100, false), sizes[i] == LARGE_ROW_BYTES_MAX);
+        assert_int_equal(reads_of_walk(&w, 1000, 200, true), 1);
+        assert_int_equal(reads_of_walk(&w, 0, 1000, true), 0);
+        assert_in_range(kv_windows_bytes(w.windows), 1, ROOMY);
         end(&w);
     }
 }
@@ -337,6 +354,7 @@ int main(void)
         cmocka_unit_test(seeks_alone_get_windows_only_where_they_come_often),
         cmocka_unit_test(windows_follow_the_head_of_a_queue),
         cmocka_unit_test(rows_that_were_walked_are_not_read_again),
+        cmocka_unit_test(large_rows_are_kept_where_they_displace_nothing),
         cmocka_unit_test(scans_leave_what_is_in_use_and_new_places_still_get_in),
         cmocka_unit_test(a_step_that_gives_up_ends_the_copy_at_the_last_row),
         cmocka_unit_test(a_read_that_fails_is_never_the_end_of_the_rows),
