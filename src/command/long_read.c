@@ -114,12 +114,25 @@ bool long_read_takes_part(struct exec *x, const struct object *o, uint64_t count
     return count > 0 && long_read_takes(x, count, o->size_bytes / o->count * count);
 }
 
+/* Of a key's own row, about. Only strings are larger there than a packed collection. */
+static uint64_t mean_row_bytes(const struct exec *x, uint64_t keys)
+{
+    const uint64_t mean = keyspace_used_bytes(x->keyspace) / keys;
+    uint64_t strings[KEY_SIZE_BINS], bytes = 0;
+    if (mean <= OBJECT_PACKED_BYTES)
+        return mean;
+    if (keyspace_sizes(x->keyspace, x->db, TYPE_STRING, strings))
+        for (uint32_t bin = 1; (size_t)1 << bin <= OBJECT_WHOLE_STRING_MAX; bin++)
+            bytes += (strings[bin] << bin) * 3 / 4;
+    return MAX(bytes / keys, OBJECT_PACKED_BYTES);
+}
+
 bool long_read_takes_keys(struct exec *x, uint64_t count)
 {
     const uint64_t keys = keyspace_size(x->keyspace, x->db);
     if (keys == 0 || x->long_rows == 0)
         return false;
-    const uint64_t row_bytes = MIN(keyspace_used_bytes(x->keyspace) / keys, OBJECT_PACKED_BYTES);
+    const uint64_t row_bytes = mean_row_bytes(x, keys);
     return long_read_takes(x, MIN(count, keys), MIN(count, keys) * row_bytes);
 }
 

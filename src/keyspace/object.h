@@ -55,6 +55,7 @@ enum space {
 #define OBJECT_PACKED_COUNT 128 /* elements of a packed map, */
 #define OBJECT_PACKED_BYTES 4096 /* and its size, unless packed_max_bytes was raised */
 #define OBJECT_PACKED_BYTES_MAX (1 << 20)
+#define OBJECT_WHOLE_STRING_MAX ((size_t)64 * 1024) /* in its key's row after it was set */
 #define OBJECT_FIELDS_MAX 96 /* bytes of a type's own fields in the meta row (stream ids ...) */
 
 struct object {

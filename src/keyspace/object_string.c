@@ -8,7 +8,6 @@
 #include "keyspace/object_rows.h"
 
 #define PART_MAX CHUNK_SIZE           /* in the row after a part was written */
-#define WHOLE_MAX ((size_t)64 * 1024) /* in the row after it was set */
 #define EMBSTR_MAX 44                 /* Redis: OBJ_ENCODING_EMBSTR_SIZE_LIMIT */
 #define CHUNK_KEY_SIZE (ITEM_KEY_SUBKEY + 4)
 
@@ -127,7 +126,7 @@ void object_set_string(struct object *o, struct bytes value)
     o->packed = value;
     o->packed_in_row = false;
     o->dirty = true;
-    if (value.size > WHOLE_MAX)
+    if (value.size > OBJECT_WHOLE_STRING_MAX)
         become_chunks(o, value);
 }
 

@@ -123,9 +123,9 @@ struct cold_walks {
     bool (*take)(void *context, struct rehearsal *r); /* false: no more */
     void *context;
     uint32_t number; /* a read with the same one draws the same elements; 0: of writes */
-    bool is_before_log; /* of writes alone, which are left out when their entry comes */
+    bool is_before_log; /* of writes and SORT, which are left out when their entry comes */
 };
-/* A write that may come to many rows which it does not name. command, that of r, may be NULL. */
+/* It may come to many rows which it does not name. command, that of r, may be NULL. */
 bool machine_reads_much(struct machine *m, const struct command *command, const struct request *r);
 /* Another one, whose keys' rows lead to no others. */
 bool machine_reads_keys_alone(const struct command *command, const struct request *r);

@@ -19,27 +19,28 @@ uint64_t walks_seed(const struct machine *m, uint32_t rehearsal)
     return m->options.local_seed + rehearsal;
 }
 
-bool machine_reads_much(struct machine *m, const struct command *command, const struct request *r)
-{
-    if (command == NULL)
-        return false;
-    if (command->flags & CMD_TRY_READ)
-        return !script_is_light(m, script_call_of(command, r), BYTES_NONE);
-    return command->reads_much && !command_reads(command, r->args, r->arg_count);
-}
-
-bool machine_reads_keys_alone(const struct command *command, const struct request *r)
-{
-    return r->kind == REQ_COMMAND && command != NULL && command->probe == NULL &&
-           !ahead_walks(command, r) && ahead_elements(command, r).count == 0;
-}
-
 static bool has_pattern(const struct command *command, const struct request *r)
 {
     for (uint32_t i = 2; command->has_patterns && i < r->arg_count; i++)
         if (r->args[i].size > 0 && memchr(r->args[i].data, '*', r->args[i].size) != NULL)
             return true;
     return false;
+}
+
+bool machine_reads_much(struct machine *m, const struct command *command, const struct request *r)
+{
+    if (command == NULL)
+        return false;
+    if (command->flags & CMD_TRY_READ)
+        return !script_is_light(m, script_call_of(command, r), BYTES_NONE);
+    return (command->reads_much && !command_reads(command, r->args, r->arg_count)) ||
+           has_pattern(command, r);
+}
+
+bool machine_reads_keys_alone(const struct command *command, const struct request *r)
+{
+    return r->kind == REQ_COMMAND && command != NULL && command->probe == NULL &&
+           !ahead_walks(command, r) && ahead_elements(command, r).count == 0;
 }
 
 static bool may_be_cold(struct machine *m, const struct request *r, const struct key_list *keys)
@@ -84,7 +85,6 @@ static struct request read_like(struct machine *m, const struct request *r, cons
 
 struct walk_finder {
     const struct cold_walks *walks;
-    bool is_origin; /* reads run there alone */
     uint64_t seed;
 };
 
@@ -163,7 +163,9 @@ static bool of_command(struct machine *m, const struct request *r, const struct 
         return of_script(m, command, r, f);
     if (!command_reads(command, r->args, r->arg_count))
         return of_write(m, command, *r, &keys, f);
-    if (!f->is_origin || f->walks->is_before_log || !is_cold_read(m, command, r, &keys))
+    const bool is_before_log = f->walks->is_before_log, reads_much = has_pattern(command, r);
+    if ((is_before_log && !reads_much) || !is_cold_read(m, command, r, &keys) ||
+        (reads_much && !is_first_rehearsal(m, r, is_before_log)))
         return true;
     return hand_out(m, command, r, f);
 }
@@ -181,7 +183,7 @@ static bool of_request(struct machine *m, const struct request *r, const struct 
 
 void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks)
 {
-    of_request(m, r, &(struct walk_finder){walks, true, walks_seed(m, walks->number)});
+    of_request(m, r, &(struct walk_finder){walks, walks_seed(m, walks->number)});
     arena_reset(&m->arena);
 }
 
@@ -196,7 +198,8 @@ void machine_tell_entry_walks(struct machine *m, struct bytes payload,
         return;
     const bool is_origin = entry_is_own(m, &head);
     for (uint32_t i = 0; i < head.count && request_decode(&reader, &m->arena, &r); i++)
-        if (!of_request(m, &r, &(struct walk_finder){walks, is_origin, request_seed(&head, i + 1)}))
+        if ((is_origin || !(r.flags & REQUEST_READ)) &&
+            !of_request(m, &r, &(struct walk_finder){walks, request_seed(&head, i + 1)}))
             break;
     arena_reset(&m->arena);
 }

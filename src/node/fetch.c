@@ -364,6 +364,24 @@ bool shard_is_fetching(const struct shard *s)
     return s->fetches.host_rows > 0;
 }
 
+static void count_row(void *count, struct bytes key)
+{
+    (void)key;
+    ++*(uint32_t *)count;
+}
+
+uint32_t shard_missing_rows(struct shard *s, const struct command *command,
+                            const struct request *request)
+{
+    uint32_t count = 0;
+    if (!fetch_may_begin(s))
+        return 0;
+    if (machine_reads_much(s->machine, command, request))
+        return UINT32_MAX;
+    machine_tell_missing(s->machine, request, &(struct missing_rows){count_row, &count});
+    return count;
+}
+
 uint32_t fetch_for_expiry(struct shard *s, struct expire_look look)
 {
     const struct missing_rows missing = {fetch_row, &(struct search){.shard = s}};

@@ -138,6 +138,9 @@ bool shard_is_current(const struct shard *s);
  * into memory, for 256 rows at a time. A turn follows when they have come. */
 void shard_fetch(struct shard *s, const struct request *request);
 bool shard_is_fetching(const struct shard *s);
+/* How many of the rows that it names memory lacks; UINT32_MAX: it may come to any number. */
+uint32_t shard_missing_rows(struct shard *s, const struct command *command,
+                            const struct request *request);
 
 /* Whether more requests are taken. Where room does not come for quorum-wait-ms, nobody is kept
  * waiting for it: requests are to be refused, which were not executed then. */

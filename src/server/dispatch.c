@@ -13,6 +13,9 @@
 #include "server/refusal.h"
 #include "server/route.h"
 
+#define HOLDS_LOOKED_AT 16
+#define COLD_ROWS 128 /* take longer to read than a round of their own does */
+
 /* --- held reads ------------------------------------------------------------------------------- */
 
 /* Submits the held reads, in the log batch (route_write) or as reads (route_read). Each was
@@ -26,6 +29,18 @@ static void release_holds(struct conn *c, route_function *route)
         CHECK(is_taken);
     }
     s->hold_count = 0;
+}
+
+/* In the log they would keep all clients of this node waiting for the disk. */
+static bool are_holds_cold(const struct server *s)
+{
+    const size_t step = s->hold_count / HOLDS_LOOKED_AT + 1;
+    uint64_t rows = 0;
+    for (size_t i = 0; i < s->hold_count && rows < COLD_ROWS; i += step) {
+        const struct hold *h = &s->holds[i];
+        rows += (uint64_t)step * shard_missing_rows(s->shard, h->slot->info->command, &h->request);
+    }
+    return rows >= COLD_ROWS;
 }
 
 /* --- answers at once -------------------------------------------------------------------------- */
@@ -194,6 +209,8 @@ static enum dispatch dispatch_read(struct incoming *in, struct request *request)
 static enum dispatch add_to_log(struct incoming *in, const struct request *request)
 {
     struct conn *c = in->conn;
+    if (c->server->hold_count > 0 && are_holds_cold(c->server))
+        release_holds(c, route_read);
     if (c->reads_in_flight > 0) /* they must not see it */
         return DISPATCH_LATER;
     if (!is_prepared(in, request))

@@ -87,7 +87,7 @@ def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
         cluster.check_logs()
 
 
-def pipeline(client: Client, text: str) -> list[Any]:
+def send_at_once(client: Client, text: str) -> list[Any]:
     """The replies to commands, apart by commas, that are sent at once."""
     commands = [words.split() for words in text.split(",")]
     client.socket.sendall(b"".join(map(encode, commands)))
@@ -108,11 +108,11 @@ def long_reads_leave_the_loop_between_writes_in_transactions_and_with_tracking()
                 ("LPOP list, %s, LPUSH list 0" % reads, [b"0"] + queued + [[whole[1:], COUNT - 1, whole[2:]], COUNT]),
                 ("CLIENT TRACKING ON, LRANGE list 0 -1", [b"OK", whole])]:
             before = worker_ns(node)
-            assert pipeline(client, text) == want, text
+            assert send_at_once(client, text) == want, text
             assert worker_ns(node) > before, text
         assert node.info("commandstats")["cmdstat_lrange"].startswith("calls=7,")
         assert sum(entry[3][0] == b"LRANGE" for entry in node.call("SLOWLOG", "GET", 128)) == 7
-        assert pipeline(client, "LRANGE list 0 -1, BLPOP none 0.01") == [whole, None]
+        assert send_at_once(client, "LRANGE list 0 -1, BLPOP none 0.01") == [whole, None]
         cluster.check_logs()
 
 

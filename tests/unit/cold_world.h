@@ -59,6 +59,26 @@ static inline void write_now(struct sw_world *w, const char *text)
     w->holds_fetches = true;
 }
 
+/* A transaction of the commands up to a NULL, in the log. */
+static inline void write_exec(struct sw_world *w, struct sw_request *r, uint8_t flags,
+                              const char *const *texts)
+{
+    struct buf parts[32] = {{0}};
+    struct bytes args[32], words[32];
+    uint32_t count = 1;
+    exec_encode_watches(&parts[0], NULL, 0);
+    for (; *texts != NULL; texts++) {
+        const struct request command = sw_words(*texts, flags, words);
+        exec_encode_command(&parts[count++], &command);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        args[i] = buf_bytes(&parts[i]);
+    const struct request exec = {REQ_EXEC, flags, .args = args, .arg_count = count};
+    assert_true(shard_write(w->shard, &exec, &r->slot));
+    for (uint32_t i = 0; i < count; i++)
+        buf_clear(&parts[i]);
+}
+
 static bool reads_sleep;
 
 static inline uint64_t thread_sleeps(void)

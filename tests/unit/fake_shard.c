@@ -123,6 +123,13 @@ void shard_fetch(struct shard *s, const struct request *request)
     (void)request;
 }
 
+uint32_t shard_missing_rows(struct shard *s, const struct command *command,
+                            const struct request *request)
+{
+    (void)s, (void)command, (void)request;
+    return fake.missing_rows;
+}
+
 bool shard_is_fetching(const struct shard *s)
 {
     (void)s;

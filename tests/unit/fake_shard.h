@@ -24,6 +24,7 @@ struct fake_shard {
     size_t room;            /* calls that are still taken */
     uint64_t read_batch;    /* all reads are of one while it stays */
     bool is_current;
+    uint32_t missing_rows;  /* of each request */
     bool prepares;          /* what shard_prepare() says */
     struct write_source writer;   /* that it was last asked for, */
     unsigned prepare_count; /* and how often */

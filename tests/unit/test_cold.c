@@ -576,25 +576,6 @@ static void a_long_read_sees_its_moment_while_others_go_on(void **state)
     end(&w, r, 3);
 }
 
-/* A transaction of the commands up to a NULL, in the log. */
-static void ride_exec(struct sw_world *w, struct sw_request *r, const char *const *texts)
-{
-    struct buf parts[32] = {{0}};
-    struct bytes args[32], words[32];
-    uint32_t count = 1;
-    exec_encode_watches(&parts[0], NULL, 0);
-    for (; *texts != NULL; texts++) {
-        const struct request command = sw_words(*texts, REQUEST_READ, words);
-        exec_encode_command(&parts[count++], &command);
-    }
-    for (uint32_t i = 0; i < count; i++)
-        args[i] = buf_bytes(&parts[i]);
-    const struct request exec = {REQ_EXEC, REQUEST_READ, .args = args, .arg_count = count};
-    assert_true(shard_write(w->shard, &exec, &r->slot));
-    for (uint32_t i = 0; i < count; i++)
-        buf_clear(&parts[i]);
-}
-
 static void long_reads_in_an_entry_see_their_place_in_it(void **state)
 {
     (void)state;
@@ -605,7 +586,7 @@ static void long_reads_in_an_entry_see_their_place_in_it(void **state)
     write_now(&w, "MSET a 1 b 2 x 3");
     const uint64_t entries = w.log_count;
     sw_write(&w, NULL, "DEL x");
-    ride_exec(&w, &r[0], reads);
+    write_exec(&w, &r[0], REQUEST_READ, reads);
     sw_write(&w, NULL, "RENAME a x");
     sw_ride(&w, &r[1], "KEYS [ax]");
     sw_write(&w, &r[2], "DEL x b");
@@ -631,8 +612,8 @@ static void a_transaction_may_have_more_long_reads_than_get_a_view(void **state)
     for (int i = 0; i < 20; i++)
         reads[i] = i % 3 == 0 ? "KEYS *" : "KEYS [ab]";
     begin(&w);
-    ride_exec(&w, &r[0], reads);
-    ride_exec(&w, &r[1], reads);
+    write_exec(&w, &r[0], REQUEST_READ, reads);
+    write_exec(&w, &r[1], REQUEST_READ, reads);
     turns(&w);
     assert_true(!r[0].done && r[1].done);
     fetch_all(&w);
@@ -781,6 +762,27 @@ static void keys_in_a_worker_knows_which_hashes_have_fields_left(void **state)
     end(&w, &r, 1);
 }
 
+static void a_walk_over_few_keys_is_long_if_their_rows_are_large(void **state)
+{
+    (void)state;
+    static char text[40000];
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    lead_with_readers(&w, 64 << 20, FEATURE_LEVEL_MAX);
+    memset(text, 'v', sizeof(text) - 1);
+    for (int i = 0; i < 120; i++) {
+        text[snprintf(text, 16, "SET k%d", i)] = ' ';
+        write_now(&w, text);
+    }
+    forget_rows(&w);
+    sw_read(&w, &r, "KEYS ?7");
+    turns(&w);
+    assert_int_equal(w.shard->long_count, 1);
+    fetch_all(&w);
+    assert_string_equal(sw_reply(&r), "*1\r\n$2\r\nk7\r\n");
+    end(&w, &r, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -813,6 +815,7 @@ int main(void)
         cmocka_unit_test(a_worker_reads_what_is_purged_and_a_snapshot_waits_for_it),
         cmocka_unit_test(a_sort_whose_keys_are_cold_goes_on_in_a_worker),
         cmocka_unit_test(keys_in_a_worker_knows_which_hashes_have_fields_left),
+        cmocka_unit_test(a_walk_over_few_keys_is_long_if_their_rows_are_large),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

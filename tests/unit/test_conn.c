@@ -907,6 +907,22 @@ static void a_transaction_of_reads_is_a_read(void **state)
     assert_int_equal(fake.calls[2].flags, REQUEST_READ);
 }
 
+static void reads_that_lack_many_rows_do_not_ride_with_a_later_write(void **state)
+{
+    struct world *w = *state;
+    fake.missing_rows = 100;
+    send_text(w, "GET a\r\nSET a 1\r\n");
+    assert_true(fake.count == 2 && !fake.calls[0].is_read);
+    fake_answer(w->server, 0, "+\r\n");
+    fake_answer(w->server, 1, "+\r\n");
+    send_text(w, "GET a\r\nGET b\r\nSET a 1\r\n");
+    assert_true(fake.count == 4 && fake.calls[2].is_read && fake.calls[3].is_read);
+    fake_answer(w->server, 2, "+\r\n");
+    fake_answer(w->server, 3, "+\r\n");
+    received(w);
+    assert_true(fake.count == 5 && !fake.calls[4].is_read);
+}
+
 /* As the shard does with a long read. false: it may not be late. */
 static bool make_late(struct world *w, size_t n)
 {
@@ -1148,6 +1164,7 @@ int main(void)
         TEST(exec_is_one_request),
         TEST(errors_while_queueing_abort),
         TEST(a_transaction_of_reads_is_a_read),
+        TEST(reads_that_lack_many_rows_do_not_ride_with_a_later_write),
         TEST(replies_and_invalidations_wait_behind_late_reads),
         TEST(a_read_before_a_blocking_write_is_not_late),
         TEST(replies_that_wait_count_against_the_output_limit),

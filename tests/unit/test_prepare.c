@@ -400,6 +400,22 @@ static void beyond_the_bound_a_write_goes_on_at_once(void **state)
     sw_clear(&w); /* with all of them under way */
 }
 
+static void a_sort_by_other_keys_is_rehearsed_before_it_rides(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w, FEATURE_LEVEL_MAX);
+    struct request r = naming("mget hot", 100);
+    assert_int_equal(shard_missing_rows(w.shard, command_by_name(r.args[0]), &r), 100);
+    r = naming("sort s alpha limit 0 1 get *", 0);
+    r.flags = REQUEST_READ;
+    assert_int_equal(shard_missing_rows(w.shard, command_by_name(r.args[0]), &r), UINT32_MAX);
+    assert_true(waits(&w, &r));
+    assert_int_equal(fetched_rows(&w), 1 + 1);
+    assert_written_at_once(&w, &r, "*1\r\n$1\r\nv\r\n");
+    sw_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -416,6 +432,7 @@ int main(void)
         cmocka_unit_test(other_nodes_are_told_once_where_it_pays_and_all_understand),
         cmocka_unit_test(what_another_node_tells_of_is_fetched_and_nothing_else_happens),
         cmocka_unit_test(beyond_the_bound_a_write_goes_on_at_once),
+        cmocka_unit_test(a_sort_by_other_keys_is_rehearsed_before_it_rides),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

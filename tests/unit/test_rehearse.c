@@ -534,6 +534,24 @@ static void entries_of_warm_writes_are_seldom_rehearsed(void **state)
     sw_clear(&w);
 }
 
+/* Each node runs them, for what they are charged. */
+static void each_node_rehearses_the_reads_of_a_transaction_that_writes(void **state)
+{
+    (void)state;
+    static const char *const commands[] = {"ZRANGE z 0 0", "PERSIST z", NULL};
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin(&w);
+    forget_rows(&w);
+    write_exec(&w, &r, 0, commands);
+    fetched_rows(&w);
+    assert_string_equal(sw_reply(&r), "*2\r\n*1\r\n$2\r\nm1\r\n:0\r\n");
+    sw_crash(&w, KV_MEM_POWER_LOSS);
+    assert_int_equal(fetched_rows(&w), 2 + 1); /* the key of each, and a rehearsal */
+    sw_request_clear(&r);
+    sw_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -552,6 +570,7 @@ int main(void)
         cmocka_unit_test(in_the_log_each_node_rehearses_writes_and_the_origin_reads),
         cmocka_unit_test(all_walks_are_rehearsed_only_while_walks_sleep),
         cmocka_unit_test(entries_of_warm_writes_are_seldom_rehearsed),
+        cmocka_unit_test(each_node_rehearses_the_reads_of_a_transaction_that_writes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
