@@ -29,6 +29,9 @@ struct exec_host {
     /* A command that is not CMD_LOCAL is about to run, at its client: the origin alone hears of
      * it, and may not touch rows. Or NULL. */
     void (*begins)(void *context, const struct exec *x);
+    /* x->client may keep what it reads of key. begins() says so to x->host, and it comes back in
+     * its order among the changes. key NULL: they were too many to be told. */
+    void (*tracks)(void *context, const struct exec *x, const struct bytes *key);
     /* PUBLISH (is_shard: SPUBLISH) x->args of an EXEC or script that goes through the log: to each
      * node's own subscribers. Returns what the command replies in EXEC at its client. NULL: 0. */
     uint64_t (*publish)(void *context, const struct exec *x, bool is_shard);

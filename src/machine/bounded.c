@@ -50,12 +50,20 @@ static uint64_t note_publish(void *context, const struct exec *x, bool is_shard)
     return host->receivers == NULL ? 0 : host->receivers(context, x, is_shard);
 }
 
+static void note_tracked(void *context, const struct exec *x, const struct bytes *key)
+{
+    struct machine *m = x->machine;
+    if (!effects_note_tracked(&m->effects, key))
+        m->exec_host.tracks(context, x, key);
+}
+
 void bounded_init(struct machine *m)
 {
     m->bounded_host = m->exec_host;
     m->bounded_host.changed = note_changed;
     m->bounded_host.flushed = note_flushed;
     m->bounded_host.publish = note_publish;
+    m->bounded_host.tracks = note_tracked;
 }
 
 /* --- the bound -------------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 #include "base/panic.h"
 
 #define PATCHES_BYTES_MAX ((size_t)64 << 20) /* no room bounds them; later changes have none */
+#define TRACKED_BYTES_MAX ((size_t)16 << 20)
 
 enum effect_kind { EFFECT_CHANGED, EFFECT_PATCHED, EFFECT_FLUSHED, EFFECT_PUBLISH };
 
@@ -12,6 +13,8 @@ void effects_clear(struct effects *e)
 {
     buf_clear(&e->log);
     buf_clear(&e->patches);
+    buf_clear(&e->tracked);
+    e->tracks_more = false;
 }
 
 static struct bytes read_pointer(struct reader *log)
@@ -87,12 +90,35 @@ static void tell_publish(struct reader *log, struct exec *x)
         x->host->publish(x->host_context, x, strcmp(x->command->name, "spublish") == 0);
 }
 
+bool effects_note_tracked(struct effects *e, const struct bytes *key)
+{
+    if (e->log.size == 0)
+        return false;
+    e->tracks_more |= key == NULL || e->tracked.size + key->size > TRACKED_BYTES_MAX;
+    if (key != NULL && !e->tracks_more) {
+        buf_append_le64(&e->tracked, e->log.size);
+        buf_append_sized(&e->tracked, *key);
+    }
+    return true;
+}
+
+/* Those that were noted when the log had this size. */
+static void tell_tracked(struct reader *tracked, size_t log_size, const struct exec *x)
+{
+    while (reader_left(tracked) > 0 && get_le64(tracked->next) == log_size) {
+        reader_le64(tracked);
+        const struct bytes key = reader_sized(tracked);
+        x->host->tracks(x->host_context, x, &key);
+    }
+}
+
 void effects_tell(struct effects *e, const struct exec *x)
 {
-    struct reader r, patches;
+    struct reader r, patches, tracked;
     struct bytes patch;
     reader_init(&r, buf_bytes(&e->log));
     reader_init(&patches, buf_bytes(&e->patches));
+    reader_init(&tracked, buf_bytes(&e->tracked));
     while (reader_left(&r) > 0) {
         struct exec teller = *x;
         switch ((enum effect_kind)reader_u8(&r)) {
@@ -105,7 +131,12 @@ void effects_tell(struct effects *e, const struct exec *x)
         case EFFECT_PUBLISH: tell_publish(&r, &teller); break;
         }
         CHECK(!r.failed);
+        tell_tracked(&tracked, e->log.size - reader_left(&r), x);
     }
+    if (e->tracks_more)
+        x->host->tracks(x->host_context, x, NULL);
+    e->tracks_more = false;
+    buf_clear(&e->tracked);
     buf_reset(&e->log);
     buf_clear(&e->patches);
 }

@@ -74,8 +74,17 @@ static void note_begins(void *context, const struct exec *x)
         outer->host->begins(outer->host_context, x);
 }
 
+static void note_tracked(void *context, const struct exec *x, const struct bytes *key)
+{
+    const struct script_run *run = context;
+    (void)x;
+    if (!effects_note_tracked(&run->effects->noted, key))
+        run->outer->host->tracks(run->outer->host_context, run->outer, key);
+}
+
 static const struct exec_host noting_host = {
     .changed = note_changed, .flushed = note_flushed, .local = refuse_local, .begins = note_begins,
+    .tracks = note_tracked,
 };
 
 void script_effects_keep(struct script_run *run)

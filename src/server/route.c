@@ -275,6 +275,12 @@ static void host_begins(void *context, const struct exec *x)
     events_begins(context, x);
 }
 
+static void host_tracks(void *context, const struct exec *x, const struct bytes *key)
+{
+    (void)context;
+    tracking_read(x->client, key);
+}
+
 static void host_flushed(void *context, const struct exec *x, int64_t db)
 {
     struct server *s = context;
@@ -380,6 +386,7 @@ const struct shard_host server_shard_host = {
              .flushed = host_flushed,
              .local = host_local,
              .begins = host_begins,
+             .tracks = host_tracks,
              .publish = host_publish,
              .receivers = host_receivers,
              .ran = host_ran,

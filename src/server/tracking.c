@@ -266,13 +266,15 @@ static void remember(struct server *s, struct bytes name, uint64_t id)
     note_reader(s, container_of(node, struct tracked_key, node), id);
 }
 
-static void remember_all(struct server *s, const struct exec *asked, uint64_t id)
+/* By way of x's host: earlier changes of a transaction or script are told at its end, and would
+ * take the keys out again. */
+static void remember_all(const struct exec *x, const struct exec *asked)
 {
     struct key_list keys;
     if (!keyspec_extract(asked, &keys))
         return;
     for (size_t i = 0; i < keys.count; i++)
-        remember(s, asked->args[keys.keys[i].position], id);
+        x->host->tracks(x->host_context, x, &asked->args[keys.keys[i].position]);
 }
 
 void tracking_dispatched(struct conn *c, const char *name)
@@ -292,11 +294,10 @@ void tracking_begins(struct server *s, const struct exec *x)
     if ((t->is_optin && !given) || (t->is_optout && given))
         return;
     /* A script that reads is taken to have read all keys it declares, as in Redis 7.0, and those
-     * that it did read, declared or not, as since 7.2. Once is enough: its changes are told at
-     * its end. */
+     * that it did read, declared or not, as since 7.2. */
     if (x->in_script && !x->script_has_read)
-        remember_all(s, x->script, c->id);
-    remember_all(s, x, c->id);
+        remember_all(x, x->script);
+    remember_all(x, x);
 }
 
 /* --- telling ---------------------------------------------------------------------------------- */
@@ -388,17 +389,30 @@ void tracking_changed(struct server *s, const struct exec *x, const struct key_c
         invalidate(s, container_of(found, struct tracked_key, node), by);
 }
 
+static void tell_of_all_keys(struct conn *c)
+{
+    struct buf null = {0};
+    resp_null(&null, c->session.protocol == RESP3 ? RESP3 : RESP2);
+    tell(c, buf_bytes(&null));
+    buf_clear(&null);
+}
+
+void tracking_read(struct conn *c, const struct bytes *key)
+{
+    if (key != NULL)
+        remember(c->server, *key, c->id);
+    else
+        tell_of_all_keys(c);
+}
+
 void tracking_flushed(struct server *s)
 {
     forget_keys(&s->tracking); /* also what those read who track no more */
     const struct queue_node *node = s->tracking.clients == 0 ? NULL : queue_first(&s->conns);
     for (; node != NULL; node = queue_next(&s->conns, node)) {
         struct conn *c = container_of(node, struct conn, node);
-        struct buf null = {0};
-        resp_null(&null, c->session.protocol == RESP3 ? RESP3 : RESP2);
         if (c->tracker.is_on)
-            tell(c, buf_bytes(&null));
-        buf_clear(&null);
+            tell_of_all_keys(c);
     }
 }
 

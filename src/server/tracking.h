@@ -60,6 +60,7 @@ void tracking_off(struct conn *c);
 void tracking_dispatched(struct conn *c, const char *name);
 /* A command of x->client is about to run. */
 void tracking_begins(struct server *s, const struct exec *x);
+void tracking_read(struct conn *c, const struct bytes *key); /* exec_host.tracks */
 void tracking_changed(struct server *s, const struct exec *x, const struct key_change *change);
 void tracking_flushed(struct server *s);
 /* The end of a turn: what BCAST clients are told; keys beyond the limit are forgotten. */

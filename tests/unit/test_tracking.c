@@ -44,7 +44,8 @@ static struct exec exec_of(struct world *w, const char *name, struct conn *clien
     args[1] = BYTES("k");
     return (struct exec){.settings = w->server->settings, .keyspace = fake.keyspace,
                          .command = command_find(args, 2, NULL), .args = args, .arg_count = 2,
-                         .arena = &w->server->arena, .client = client};
+                         .arena = &w->server->arena, .client = client,
+                         .host = &server_shard_host.exec};
 }
 
 static void run_read(struct world *w, struct conn *client)

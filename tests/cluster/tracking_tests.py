@@ -1,0 +1,51 @@
+"""tracking_tests.py -- a client's cache is right if it drops what CLIENT TRACKING invalidates."""
+from typing import Sequence
+
+from avow import Client, Cluster, Node
+
+Commands = Sequence[Sequence[object]]
+
+
+class Tracker(Client):
+    def __init__(self, node: Node, *options: str) -> None:
+        super().__init__(node.address)
+        self.listener = Client(node.address)
+        self.call("CLIENT", "TRACKING", "ON", "REDIRECT", self.listener.call("CLIENT", "ID"), *options)
+        self.listener.call("SUBSCRIBE", "__redis__:invalidate")
+
+    def told(self) -> list[object]:
+        """Of all writes that have been answered."""
+        self.call("DBSIZE")
+        self.listener.send("PING")
+        return [message[2] for message in iter(self.listener.receive, [b"pong", b""])]
+
+
+def in_exec(commands: Commands) -> Commands:
+    return [["MULTI"], *commands, ["EXEC"]]
+
+
+def in_script(commands: Commands) -> Commands:
+    return [["EVAL", " ".join("redis.call%r" % (tuple(words),) for words in commands), 0]]
+
+
+def reads_and_writes_of_one_request_count_in_their_order() -> None:
+    """With NOLOOP a client keeps what it has read behind its own write."""
+    write, read = ["INCR", "k"], ["GET", "k"]
+    with Cluster(3, namespaces=False) as cluster:
+        cluster.form()
+        for options in ([], ["NOLOOP"]):
+            tracker = Tracker(cluster.followers()[0], *options)
+            for steps, own, foreign in (([write, read], 0, 1), ([read, write], 1, 0), ([write, read, write, read], 1, 1)):
+                for commands in (steps, in_exec(steps), in_script(steps), in_exec(in_script(steps)),
+                                 in_exec([steps[0], *in_script(steps[1:])])):
+                    for words in commands:
+                        tracker.call(*words)
+                    assert tracker.told() == [[b"k"]] * (0 if options else own), (options, commands)
+                    cluster.nodes[0].call(*write)
+                    assert tracker.told() == [[b"k"]] * foreign, (options, commands)
+        tracker.call("EVAL", "redis.call('INCR', 'k') for i = 1, 300 do redis.call('GET', ARGV[1]) end", 0, "k" * 60000)
+        assert tracker.told() == [None], "too many names to keep: it drops all"
+        cluster.check_equal()
+
+
+TESTS = [reads_and_writes_of_one_request_count_in_their_order]
