@@ -332,6 +332,7 @@ static void cron(struct server *s)
         keyspace_count_sizes(shard_keyspace(s->shard), SIZES_PER_CRON);
     }
     pubsub_cron(s);
+    tracking_cron(s);
     server_shared_id(s, s->shared_id);
     follow_cron(s);
     migrate_cron(s);

@@ -9,6 +9,7 @@
 
 #define EVICTIONS_PER_TURN 100 /* beside one for each new key, while the table is over its limit */
 #define SWEPT_IDS_MIN 64       /* a key with fewer readers keeps those that have left */
+#define CUT_OFF_US 1000000     /* longer than a failover, which should empty no cache */
 
 struct tracked_key {
     struct dict_node node;
@@ -470,4 +471,18 @@ void tracking_turn(struct server *s)
     struct queue_node *node;
     while ((node = queue_first(&s->tracking.due)) != NULL)
         tell_prefix(container_of(node, struct prefix, in_due));
+}
+
+/* Once is enough: such a node answers no read. */
+void tracking_cron(struct server *s)
+{
+    struct tracking *t = &s->tracking;
+    const struct shard_status *status = &s->status;
+    if (status->leader != 0 && status->service == SERVICE_FULL && !status->is_behind &&
+        status->room != ROOM_NO_FLUSH) {
+        t->current_us = s->now_us;
+    } else if (t->current_us != 0 && s->now_us - t->current_us >= CUT_OFF_US) {
+        t->current_us = 0;
+        tracking_flushed(s);
+    }
 }

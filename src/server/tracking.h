@@ -30,6 +30,7 @@ struct tracking {
     struct prefix_index prefixes; /* struct prefix */
     struct queue due;             /* those under which keys were changed in this turn */
     uint64_t prefix_count, clients;
+    uint64_t current_us; /* when the node was last current; 0: all was invalidated since */
 };
 
 /* Of a connection, embedded in it. */
@@ -65,6 +66,8 @@ void tracking_changed(struct server *s, const struct exec *x, const struct key_c
 void tracking_flushed(struct server *s);
 /* The end of a turn: what BCAST clients are told; keys beyond the limit are forgotten. */
 void tracking_turn(struct server *s);
+/* A node that no longer learns of changes invalidates all keys. */
+void tracking_cron(struct server *s);
 
 /* The prefixes of c, borrowed, as an array that the caller frees. */
 struct bytes *tracking_prefixes(const struct conn *c, size_t *count);

@@ -48,4 +48,20 @@ def reads_and_writes_of_one_request_count_in_their_order() -> None:
         cluster.check_equal()
 
 
-TESTS = [reads_and_writes_of_one_request_count_in_their_order]
+def a_node_that_is_cut_off_invalidates_all_keys() -> None:
+    """It still answers PING, by which libraries judge whether their cache is good."""
+    with Cluster(3, namespaces=False) as cluster:
+        cluster.form()
+        for choose in (cluster.leader, lambda: cluster.followers()[0]):
+            node = choose()
+            tracker, others = Tracker(node), [other for other in cluster.nodes if other is not node]
+            tracker.call("GET", "k")
+            for other in others:
+                other.pause()
+            assert tracker.listener.receive() == [b"message", b"__redis__:invalidate", None]
+            for other in others:
+                other.resume()
+            cluster.wait_writable()
+
+
+TESTS = [reads_and_writes_of_one_request_count_in_their_order, a_node_that_is_cut_off_invalidates_all_keys]

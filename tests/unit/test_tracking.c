@@ -91,6 +91,34 @@ static void a_change_of_a_key_that_was_read_is_told_once(void **state)
     assert_string_equal(received(w), "");
 }
 
+static const char *told_after(struct world *w, struct shard_status status, uint64_t ms)
+{
+    struct server *s = w->server;
+    s->status = (struct shard_status){.leader = 1};
+    tracking_cron(s);
+    s->status = status;
+    for (; ms > 0; ms -= 100) {
+        s->now_us += 100000;
+        tracking_cron(s);
+    }
+    return received(w);
+}
+
+static void a_node_that_learns_of_no_changes_invalidates_all_once(void **state)
+{
+    struct world *w = *state;
+    const struct shard_status stale[] = {{.leader = 0},
+                                         {.leader = 1, .is_behind = true},
+                                         {.leader = 1, .service = SERVICE_LOADING},
+                                         {.leader = 1, .room = ROOM_NO_FLUSH}};
+    start(w, "");
+    assert_string_equal(told_after(w, (struct shard_status){.leader = 2}, 5000), "");
+    for (size_t i = 0; i < ARRAY_COUNT(stale); i++) {
+        assert_string_equal(told_after(w, stale[i], 900), "");
+        assert_string_equal(told_after(w, stale[i], 5000), ">2\r\n$10\r\ninvalidate\r\n_\r\n");
+    }
+}
+
 static void only_reads_of_a_client_that_tracks_are_remembered(void **state)
 {
     struct world *w = *state;
@@ -413,6 +441,7 @@ int main(void)
         TEST(the_limit_holds_however_many_keys_a_turn_reads),
         TEST(a_key_that_never_changes_forgets_readers_who_left),
         TEST(an_own_change_does_not_hide_that_of_another_client),
+        TEST(a_node_that_learns_of_no_changes_invalidates_all_once),
         TEST(client_ids_stay_apart_after_four_billion_connections),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
