@@ -249,6 +249,8 @@ bool keyspec_extract(const struct exec *x, struct key_list *list)
     for (size_t i = 0; rule == NULL && i < KEY_SPECS_MAX && sense; i++)
         if (c->keys[i].flags != 0 && !(c->keys[i].flags & KEY_NOT_KEY))
             sense = extract_by_spec(&c->keys[i], x->args, x->arg_count, list);
+    for (size_t i = 0; rule != NULL && i < list->count; i++)
+        sense = sense && list->keys[i].position < x->arg_count; /* the arity need not fit */
     if (!sense)
         list->count = 0;
     CHECK(list->count <= (size_t)x->arg_count * KEY_SPECS_MAX);

@@ -9,6 +9,7 @@
 
 #include "command/decimal.h"
 #include "command/glob.h"
+#include "command/keyspec.h"
 #include "command_world.h"
 #include "keyspace/cache.h"
 #include "keyspace/keyspace.h"
@@ -636,6 +637,26 @@ static void bulk_changes_reach_every_row(void **state)
     world_close(&w);
 }
 
+/* redis.acl_check_cmd() takes any number of arguments. */
+static void no_key_lies_behind_the_arguments(void **state)
+{
+    (void)state;
+    struct arena arena;
+    struct bytes args[8];
+    struct key_list keys;
+    struct exec x = {.args = args, .arena = &arena, .level = UINT32_MAX};
+    arena_init(&arena);
+    for (size_t i = 0; i < ARRAY_COUNT(args); i++)
+        args[i] = BYTES("2");
+    for (uint32_t n = 0; (x.command = command_by_number(n)) != NULL; n++)
+        for (x.arg_count = 1; x.arg_count <= ARRAY_COUNT(args); x.arg_count++) {
+            keyspec_extract(&x, &keys);
+            for (size_t i = 0; i < keys.count; i++)
+                assert_true(keys.keys[i].position < x.arg_count);
+        }
+    arena_clear(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -660,6 +681,7 @@ int main(void)
         cmocka_unit_test(state_depends_on_commands_alone),
         cmocka_unit_test(digest_is_of_the_data_alone),
         cmocka_unit_test(bulk_changes_reach_every_row),
+        cmocka_unit_test(no_key_lies_behind_the_arguments),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
