@@ -620,10 +620,20 @@ static void after_run(struct script_engine *e)
     }
 }
 
+/* A function takes memory that runs are charged for, so it is not there below its level. */
+static void rise_to(struct script_engine *e, uint32_t level)
+{
+    if (level < FEATURE_LEVEL_JSON_ARRAYS || e->has_array_marks)
+        return;
+    e->has_array_marks = true;
+    json_add_array_marks(e->lua);
+}
+
 void script_engine_run(struct script_engine *e, struct script_run *run)
 {
     CHECK(e->run == NULL);
     CHECK(lua_gettop(e->lua) == 0);
+    rise_to(e, run->outer->level);
     e->run = run;
     e->thread = lua_newthread(e->lua);
     if (lua_cpcall(e->thread, run_on_thread, NULL) != 0) {
@@ -671,6 +681,7 @@ bool script_engine_load(struct script_engine *e, const struct script_library *li
 {
     CHECK(e->run == NULL);
     CHECK(e->library == NULL);
+    rise_to(e, library->level);
     e->library = library;
     e->thread = lua_newthread(e->lua);
     if (lua_cpcall(e->thread, load_on_thread, NULL) != 0) {

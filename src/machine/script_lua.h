@@ -41,9 +41,10 @@
 struct json_config {
     int sparse_convert, sparse_ratio, sparse_safe;
     int encode_depth, decode_depth, precision;
-    int encode_invalid, decode_invalid, keep_buffer;
+    int encode_invalid, decode_invalid, keep_buffer, marks_arrays;
 };
 void json_config_reset(struct json_config *c);
+void json_add_array_marks(lua_State *L); /* between runs */
 
 struct script_engine {
     lua_State *lua;
@@ -65,6 +66,7 @@ struct script_engine {
     bool is_collecting;
 
     uint64_t spent, spent_max;  /* instructions */
+    bool has_array_marks;       /* from FEATURE_LEVEL_JSON_ARRAYS on */
     bool prices_numbers;        /* from FEATURE_LEVEL_NUMBERS_PRICED on */
     uint64_t check_at;          /* when spent gets there: memory and host */
     size_t memory_max, block_max;

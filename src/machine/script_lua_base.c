@@ -44,9 +44,11 @@ static int refuse_write(lua_State *L)
 /* Valkey's other name of redis, which scripts of older levels do not know. */
 static bool is_server(lua_State *L)
 {
-    const struct script_run *run = engine_of(L)->run;
-    return run != NULL && run->outer->level >= FEATURE_LEVEL_SCRIPTS_OF_LATER &&
-           lua_type(L, 2) == LUA_TSTRING && strcmp(lua_tostring(L, 2), "server") == 0;
+    const struct script_engine *e = engine_of(L);
+    const bool is_known =
+        e->run != NULL ? e->run->outer->level >= FEATURE_LEVEL_SCRIPTS_OF_LATER
+                       : e->library != NULL && e->library->level >= FEATURE_LEVEL_SERVER_AT_LOAD;
+    return is_known && lua_type(L, 2) == LUA_TSTRING && strcmp(lua_tostring(L, 2), "server") == 0;
 }
 
 static int missing_global(lua_State *L)

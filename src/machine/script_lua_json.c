@@ -11,6 +11,7 @@
 
 #define DEPTH_MAX 1000 /* by default; Lua's own stack, and with it C's, bears some times more */
 #define NUMBER_TEXT_MAX 64
+#define ARRAY_MARK "__is_cjson_array" /* in a metatable, as in Redis 8.8: even if it is empty */
 
 enum invalid_numbers { INVALID_OFF, INVALID_ON, INVALID_NULL };
 
@@ -144,12 +145,22 @@ static void encode_object(lua_State *L, struct buf *to, int depth)
     buf_append_u8(to, '}');
 }
 
+static bool is_marked_array(lua_State *L)
+{
+    if (!engine_of(L)->has_array_marks || !luaL_getmetafield(L, -1, ARRAY_MARK))
+        return false;
+    const bool is_marked = lua_toboolean(L, -1);
+    lua_pop(L, 1);
+    return is_marked;
+}
+
 static void encode_table(lua_State *L, struct buf *to, int depth)
 {
     if (depth > config_of(L)->encode_depth || !lua_checkstack(L, 6))
         luaL_error(L, "Cannot serialise, excessive nesting (%d)", depth);
-    const int64_t length = array_length(L);
-    if (length > 0)
+    const bool is_marked = is_marked_array(L);
+    const int64_t length = is_marked ? (int64_t)lua_objlen(L, -1) : array_length(L);
+    if (is_marked || length > 0)
         encode_array(L, to, length, depth);
     else
         encode_object(L, to, depth);
@@ -353,6 +364,12 @@ static void take_array(struct parser *p)
     p->at++;
     descend(p);
     lua_newtable(L);
+    if (config_of(L)->marks_arrays) {
+        lua_createtable(L, 0, 1);
+        lua_pushboolean(L, true);
+        lua_setfield(L, -2, ARRAY_MARK);
+        lua_setmetatable(L, -2);
+    }
     skip_blanks(p);
     if (*p->at == ']') {
         p->at++;
@@ -541,4 +558,18 @@ void lua_open_json(lua_State *L)
     lua_setfield(L, -2, "_NAME");
     lua_pushliteral(L, "2.1.0");
     lua_setfield(L, -2, "_VERSION");
+}
+
+static int decode_array_with_array_mt(lua_State *L)
+{
+    return set_choice(L, 1, &config_of(L)->marks_arrays, false);
+}
+
+void json_add_array_marks(lua_State *L)
+{
+    lua_getglobal(L, "cjson");
+    luaL_getmetafield(L, -1, "__index"); /* what the frozen table shows */
+    lua_pushcfunction(L, decode_array_with_array_mt);
+    lua_setfield(L, -2, "decode_array_with_array_mt");
+    lua_pop(L, 2);
 }

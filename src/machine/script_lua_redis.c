@@ -253,6 +253,10 @@ static int redis_acl_check_cmd(lua_State *L)
     struct exec x = {.user = run->outer->user, .acl = run->outer->acl, .arena = &e->arena,
                      .level = run->outer->level};
     struct acl_denial denial;
+    if (x.level >= FEATURE_LEVEL_CHECKED_DATABASE) {
+        x.db = run->db;
+        x.settings = run->outer->settings;
+    }
     x.args = take_args(L, &x.arg_count);
     const struct bytes *args = x.args;
     x.command = args == NULL ? NULL : command_at_level(command_find(args, x.arg_count, NULL),

@@ -759,6 +759,58 @@ static void only_commands_that_are_spelled_out_show_a_reader(void **state)
     world_clear(&w);
 }
 
+static void libraries_of_valkey_load_from_level_18_on(void **state)
+{
+    (void)state;
+    const char *const words[] = {
+        "FUNCTION", "LOAD",
+        "#!lua name=l\nserver.register_function('f', function() return server.call('ping') end)"};
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, FEATURE_LEVEL_SERVER_AT_LOAD - 1);
+    const struct request load = request_of(&w, words, 3);
+    assert_non_null(strstr(apply_request_of(&w, &load), "nonexistent global variable 'server'"));
+    world_raise_level(&w, FEATURE_LEVEL_SERVER_AT_LOAD);
+    assert_string_equal(apply_request_of(&w, &load), "$1\r\nl\r\n");
+    assert_string_equal(run(&w, "FCALL f 0"), "+PONG\r\n");
+    world_clear(&w);
+}
+
+/* The replies are those of Redis 8.8, which keeps the setting for later scripts, though. */
+static void json_keeps_empty_arrays_from_level_18_on(void **state)
+{
+    (void)state;
+    const char *decoded = "cjson.decode_array_with_array_mt(true) "
+                          "return cjson.encode(cjson.decode('[[],{},[1]]'))";
+    const char *marked = "return cjson.encode({setmetatable({}, {__is_cjson_array = true}), "
+                         "setmetatable({}, {__is_cjson_array = false}), cjson.decode('[]')})";
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, FEATURE_LEVEL_JSON_ARRAYS - 1);
+    assert_non_null(strstr(apply_script(&w, decoded), "a nil value"));
+    assert_string_equal(apply_script(&w, marked), "$10\r\n[{},{},{}]\r\n");
+    world_raise_level(&w, FEATURE_LEVEL_JSON_ARRAYS);
+    assert_string_equal(apply_script(&w, decoded), "$11\r\n[[],{},[1]]\r\n");
+    assert_string_equal(apply_script(&w, marked), "$10\r\n[[],{},{}]\r\n");
+    world_clear(&w);
+}
+
+static void acl_check_cmd_knows_the_database_from_level_18_on(void **state)
+{
+    (void)state;
+    const char *const words[] = {"EVAL", "return redis.acl_check_cmd('get', 'k') and 1 or 0", "0"};
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, FEATURE_LEVEL_CHECKED_DATABASE - 1);
+    assert_string_equal(run(&w, "ACL SETUSER default db=1"), "+OK\r\n");
+    struct request check = request_of(&w, words, 3);
+    check.db = 1;
+    assert_string_equal(apply_request_of(&w, &check), ":0\r\n");
+    world_raise_level(&w, FEATURE_LEVEL_CHECKED_DATABASE);
+    assert_string_equal(apply_request_of(&w, &check), ":1\r\n");
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -781,6 +833,9 @@ int main(void)
         cmocka_unit_test(decoders_survive_any_bytes),
         cmocka_unit_test(whole_numbers_are_printed_and_raised_as_all_others),
         cmocka_unit_test(only_commands_that_are_spelled_out_show_a_reader),
+        cmocka_unit_test(libraries_of_valkey_load_from_level_18_on),
+        cmocka_unit_test(json_keeps_empty_arrays_from_level_18_on),
+        cmocka_unit_test(acl_check_cmd_knows_the_database_from_level_18_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
