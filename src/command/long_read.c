@@ -16,7 +16,7 @@
  * of all, the read is one of memory, and hardly takes longer than the copy. */
 #define DIRTY_ROWS 1024
 #define LOOKUP_ROWS 16 /* of a walk take as long as one look-up in the store */
-#define PARTS_MAX 16 /* each holds a view; further ones run in the data loop */
+#define PARTS_MAX 16   /* each holds a view; further ones run in the data loop */
 
 /* One command. */
 struct part {
@@ -200,18 +200,19 @@ static void run_part(struct part *p, const struct long_read_worker *w)
 
 bool long_read_run(struct long_read *r, const struct long_read_worker *w)
 {
-    const struct bytes frame = buf_bytes(&r->frame);
+    struct reader frame;
     size_t at = 0;
+    reader_init(&frame, buf_bytes(&r->frame));
     r->worker = w;
     for (uint32_t i = 0; i < r->count && !r->reply.is_cut; i++) {
         struct part *p = r->parts[i];
         if (!long_read_goes_on(&p->exec))
             break;
-        buf_append_bytes(&r->out, bytes_from(bytes_of(frame.data, p->at), at));
+        buf_append_bytes(&r->out, reader_bytes(&frame, p->at - at));
         run_part(p, w);
         at = p->at;
     }
-    buf_append_bytes(&r->out, bytes_from(frame, at));
+    buf_append_bytes(&r->out, reader_bytes(&frame, reader_left(&frame)));
     buf_clear(&r->frame);
     r->worker = NULL;
     return !r->is_given_up;

@@ -192,9 +192,9 @@ void cache_cursor_close(struct cache_cursor *cursor);
 
 /* The rows that begin with one of prefixes (size:4 bytes ...), as they are now. NULL: more than
  * about dirty_max of them are not in the store yet. Close it before the cache is reset.
- * part_of: what is copied of the value of such a row; NULL: all. */
+ * part_of: how many bytes of the value of such a row are copied; NULL: all. */
 struct cache_view;
-typedef struct bytes cache_view_part(struct bytes key, struct bytes value);
+typedef size_t cache_view_part(struct bytes key, struct bytes value);
 struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_t dirty_max,
                                    cache_view_part *part_of);
 /* A new cache with these rows; once, by any thread. Free it before the view is closed. */

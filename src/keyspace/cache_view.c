@@ -40,7 +40,8 @@ static void copy_row(struct pass *p, const struct row *row)
     if (row->is_absent || row_is_void(p->cache, row))
         append_copy(p->copies, COPY_DEL, key, BYTES_NONE);
     else
-        append_copy(p->copies, COPY_PUT, key, p->part_of == NULL ? value : p->part_of(key, value));
+        append_copy(p->copies, COPY_PUT, key,
+                    p->part_of == NULL ? value : bytes_of(value.data, p->part_of(key, value)));
 }
 
 static void pass_group(struct pass *p, const struct sorted *rows)

@@ -59,14 +59,14 @@ static struct view *view_of(const struct keyspace *k, struct cache_view *rows)
 }
 
 /* What tells whether a key is there: of a hash with deadlines also its fields. */
-static struct bytes without_value(struct bytes key, struct bytes row)
+static size_t without_value(struct bytes key, struct bytes row)
 {
     struct meta m;
     if (bytes_data(key)[0] != 'K')
-        return row;
+        return row.size;
     meta_decode(key, row, &m);
     const bool is_timed = m.type == TYPE_HASH && m.fields.size > 0;
-    return bytes_of(row.data, row.size - (is_timed ? 0 : m.payload.size));
+    return row.size - (is_timed ? 0 : m.payload.size);
 }
 
 static struct view *open_database(struct keyspace *k, uint32_t db, bool with_values,
