@@ -368,16 +368,15 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
         run->reader = waiters_add_reader(m, run, &block);
     m->may_move = m->may_store = false;
     arena_reset(&m->arena);
-    if (met_due || m->wants != READ_DONE) {
-        long_read_free(x.long_read);
-    } else if ((run->long_read = x.long_read) != NULL) {
-        long_read_detach(&x, out_size);
-        return READ_IS_LONG;
-    }
     if (met_due || m->wants != READ_DONE) { /* nothing was said */
+        long_read_free(x.long_read);
         if (run->reply->out != NULL)
             buf_truncate(run->reply->out, out_size);
         return m->wants != READ_DONE ? m->wants : READ_MET_DUE;
+    }
+    if ((run->long_read = x.long_read) != NULL) {
+        long_read_detach(&x, out_size);
+        return READ_IS_LONG;
     }
     reply_end_cut(&x, out_size);
     *run->reply = x.reply;

@@ -68,7 +68,7 @@ void dispatch_account_part(struct server *s, const struct exec *x)
     const uint64_t now = ticks_now();
     uint64_t ticks = now - s->part_begun;
     if (x->is_in_worker) {
-        ticks = ticks_from_us(x->worker_us) == UINT64_MAX ? 0 : ticks_from_us(x->worker_us);
+        ticks = ticks_of_worker(x->worker_us);
         s->part_errors = 0;
     }
     s->stats.commands++;

@@ -101,9 +101,7 @@ static void host_reply_begin(void *context, struct reply_slot *shard, struct rep
     reply_set_limit(reply, conn_output_max(slot->conn), slot_unsent_beside(slot));
     *client = slot->conn;
     shard->is_urgent = is_urgent(slot);
-    slot->begun = ticks_now();
-    if (shard->worker_us > 0 && ticks_from_us(shard->worker_us) != UINT64_MAX)
-        slot->begun -= ticks_from_us(shard->worker_us);
+    slot->begun = ticks_now() - ticks_of_worker(shard->worker_us);
     slot->conn->server->script_begun = slot->begun;
     script_trail_forget(context, slot->conn);
     slot_begin(slot);

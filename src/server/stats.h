@@ -105,6 +105,12 @@ uint64_t ticks_now(void);
 uint64_t ticks_to_us(uint64_t ticks);
 uint64_t ticks_to_ns(uint64_t ticks);
 uint64_t ticks_from_us(uint64_t us); /* UINT64_MAX until the rate is known */
+/* Of a duration that another thread has measured; 0 until the rate is known. */
+static inline uint64_t ticks_of_worker(uint64_t us)
+{
+    const uint64_t ticks = us == 0 ? 0 : ticks_from_us(us);
+    return ticks == UINT64_MAX ? 0 : ticks;
+}
 void ticks_calibrate(void); /* by the cron: compares it with the real clock */
 
 #endif
