@@ -120,7 +120,7 @@ static void info_clients(struct server *s, struct buf *to)
         const struct conn *c = container_of(node, struct conn, node);
         blocked += c->is_paused || c->blocked != NULL;
         input_max = MAX(input_max, c->in.size);
-        output_max = MAX(output_max, c->out.size);
+        output_max = MAX(output_max, c->out.size + c->parked_bytes);
         listening += pubsub_is_subscriber(c);
         watching += c->session.watch_count > 0;
         watched += c->session.watch_count;
@@ -208,8 +208,8 @@ static void info_memory(struct server *s, struct buf *to)
     text(to, "maxmemory_policy", policies[s->settings->maxmemory_policy]);
     info_allocator(&memory, to);
     number(to, "mem_clients_normal", memory.clients);
-    as_idle(to, "mem_clients_slaves:0\r\nmem_not_counted_for_evict:0\r\n"
-                "mem_replication_backlog:0\r\n"
+    number(to, "mem_clients_slaves", memory.replicas);
+    as_idle(to, "mem_not_counted_for_evict:0\r\nmem_replication_backlog:0\r\n"
                 "mem_total_replication_buffers:0\r\nmem_cluster_links:0\r\nmem_aof_buffer:0\r\n");
 #ifdef HAVE_JEMALLOC
     text(to, "mem_allocator", "jemalloc");
@@ -297,7 +297,7 @@ static void info_stats(struct server *s, struct buf *to)
     number(to, "evicted_keys", stats->evicted_keys);
     number(to, "evicted_clients", s->stats.evicted_clients);
     struct memory_figures memory;
-    server_memory(s, &memory);
+    server_data_figures(s, &memory);
     number(to, "row_cache_hits", memory.hits);
     number(to, "row_cache_misses", memory.misses);
     number(to, "row_cache_passed", memory.passed);

@@ -130,7 +130,8 @@ static void metrics_memory(struct server *s, struct buf *to)
     gauge(to, "avow_memory_used_bytes", memory.used, "Allocated by the process.");
     gauge(to, "avow_memory_resident_bytes", memory.resident, "Resident set of the process.");
     gauge(to, "avow_memory_peak_bytes", memory.peak, "The most that was seen allocated.");
-    gauge(to, "avow_memory_clients_bytes", memory.clients, "Buffers of connections.");
+    gauge(to, "avow_memory_clients_bytes", memory.clients + memory.replicas,
+          "Memory of connections.");
     gauge(to, "avow_row_cache_bytes", memory.cache, "Rows in the row cache.");
     gauge(to, "avow_row_cache_dirty_bytes", memory.dirty, "Of them, not flushed yet.");
     gauge(to, "avow_row_windows_bytes", memory.windows, "Ordered copies of flushed rows.");

@@ -61,6 +61,11 @@ struct resp_reader {
 void resp_reader_init(struct resp_reader *r); /* { 0 } is the same */
 void resp_reader_clear(struct resp_reader *r);
 
+static inline size_t resp_reader_memory(const struct resp_reader *r)
+{
+    return r->arg_capacity * sizeof(*r->args) + r->words.capacity;
+}
+
 /* input is borrowed; it begins at the first byte that no REQUEST has consumed. After a
  * PROTOCOL_ERROR only resp_reader_clear() may follow. */
 enum resp_result resp_read_next(struct resp_reader *r, struct bytes input,

@@ -23,9 +23,6 @@
 #include "server/rdb_transfer.h"
 #include "server/steps.h"
 
-#define EVICTIONS_PER_CRON 64
-#define TLS_MEMORY ((size_t)26 * 1024) /* what OpenSSL holds for an idle connection, measured */
-
 /* --- life ------------------------------------------------------------------------------------- */
 
 static void address_text(const struct sockaddr_storage *address, char to[static 64])
@@ -198,20 +195,6 @@ enum client_class conn_class(const struct conn *c)
     if (c->feed != NULL)
         return CLIENT_REPLICA;
     return pubsub_is_subscriber(c) ? CLIENT_PUBSUB : CLIENT_NORMAL;
-}
-
-size_t conn_memory(const struct conn *c)
-{
-    const struct session *session = &c->session;
-    size_t subscriptions = 0;
-    for (int kind = 0; kind < TOPIC_KINDS; kind++)
-        subscriptions += c->subscriber.counts[kind];
-    const size_t tls = c->stream.tls == NULL ? 0 : TLS_MEMORY;
-    return sizeof(*c) + tls + c->in.capacity + c->out.capacity + c->pushes.capacity +
-           c->postponed.capacity + session->queue.capacity + session->secrets.capacity +
-           session->queue_capacity * sizeof(*session->ends) +
-           session->watch_capacity * sizeof(*session->watches) +
-           subscriptions * sizeof(struct subscription);
 }
 
 struct conn *conn_by_id(struct server *s, uint64_t id)
@@ -469,6 +452,7 @@ static bool conn_turn(struct conn *c)
     else if (c->state == CONN_CLOSING)
         conn_note_output(c);
     intake_note(c);
+    client_memory_note(c);
     watch_socket(c);
     if (c->stream.has_more && c->reads_enabled && c->state != CONN_CLOSED)
         more = c->is_readable = true;
@@ -513,48 +497,6 @@ void conns_resume(struct server *s)
 
 /* --- from time to time ------------------------------------------------------------------------ */
 
-static uint64_t clients_memory_max(const struct server *s)
-{
-    const int64_t max = s->config.maxmemory_clients;
-    return max >= 0 ? (uint64_t)max : s->settings->maxmemory / 100 * (uint64_t)-max;
-}
-
-/* The one that holds most and may be closed; *sum: bytes of all that count. */
-static struct conn *largest(struct server *s, uint64_t *sum)
-{
-    struct conn *found = NULL;
-    size_t most = 0;
-    *sum = 0;
-    struct queue_node *node = queue_first(&s->conns);
-    for (; node != NULL; node = queue_next(&s->conns, node)) {
-        struct conn *c = container_of(node, struct conn, node);
-        const size_t size = c->session.no_evict ? 0 : conn_memory(c);
-        *sum += size;
-        if (size > most) {
-            most = size;
-            found = c;
-        }
-    }
-    return found;
-}
-
-/* maxmemory-clients: the largest are closed until the others are within it. */
-static void evict_clients(struct server *s)
-{
-    const uint64_t max = clients_memory_max(s);
-    for (int i = 0; max > 0 && i < EVICTIONS_PER_CRON; i++) {
-        uint64_t sum;
-        struct conn *c = largest(s, &sum);
-        if (c == NULL || sum <= max)
-            return;
-        log_warn("client", "closing the client that holds most: maxmemory-clients",
-                 "id=%llu addr=%s bytes=%zu all=%llu", (unsigned long long)c->id, c->address,
-                 conn_memory(c), (unsigned long long)sum);
-        s->stats.evicted_clients++;
-        conn_close(c, "evicted");
-    }
-}
-
 /* The server does not take its request yet, and not for replies that the client leaves unread. */
 static bool is_held(const struct conn *c)
 {
@@ -563,7 +505,7 @@ static bool is_held(const struct conn *c)
 
 void conns_cron(struct server *s)
 {
-    evict_clients(s);
+    client_memory_cron(s);
     outlet_cron(s);
     conns_look_at_load(s);
     const uint64_t idle_max_ms = (uint64_t)s->config.timeout * 1000;

@@ -93,6 +93,7 @@ struct conn {
     struct queue_node intake_node; /* those with much unparsed (intake.h) */
     size_t intake_bytes;          /* as counted there */
     size_t unsent_bytes;          /* out's memory and parked_bytes, as counted in outlet.h */
+    size_t counted_bytes;         /* conn_memory(), as counted in client_memory.h */
     uint64_t sent_us;             /* when some of them went, or there were none */
     struct stream stream;
     struct event read_event, write_event;
@@ -138,6 +139,7 @@ struct conn {
     bool is_readable, reads_enabled, writes_enabled;
     bool is_ready, has_output, is_large; /* is in the queue of that name */
     bool waits;                 /* a request stays unparsed until slots drain, or room comes */
+    bool was_authenticated;     /* before a RESET: its replies from then may still be unsent */
     bool is_monitor;
     bool is_follower;           /* the reader of the server that the cluster follows (follow.h) */
     bool is_mover;              /* moves keys for MIGRATE (migrate.h) */
@@ -169,7 +171,6 @@ void conn_push(struct conn *c, struct bytes bytes);
 void conn_forget_listening(struct conn *c); /* subscriptions, tracking, MONITOR */
 /* Whose output-buffer limit is its; what CLIENT LIST calls its type. */
 enum client_class conn_class(const struct conn *c);
-size_t conn_memory(const struct conn *c); /* bytes that it holds */
 bool conn_may_take_requests(const struct conn *c);
 struct conn *conn_by_id(struct server *s, uint64_t id);
 

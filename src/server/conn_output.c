@@ -7,12 +7,15 @@
 
 #include "base/log.h"
 #include "base/panic.h"
+#include "server/dispatch.h"
 #include "server/io_threads.h"
 #include "server/outlet.h"
 #include "server/rdb_transfer.h"
 #include "server/server.h"
 
 #define OUT_MEMORY_KEPT (16 * 1024) /* bytes that an idle connection keeps for output */
+/* Unsent, to a client that is asked for a password: more would count against those who know it. */
+#define UNAUTHENTICATED_UNSENT_MAX CONN_READ_SIZE
 
 void conn_note_output(struct conn *c)
 {
@@ -26,7 +29,7 @@ void conn_note_output(struct conn *c)
 size_t conn_output_max(const struct conn *c)
 {
     const uint64_t hard_bytes = c->server->config.output_limits[conn_class(c)].hard_bytes;
-    return hard_bytes > 0 ? hard_bytes : OUTLET_BYTES_HARD;
+    return MIN(hard_bytes > 0 ? hard_bytes : OUTLET_BYTES_HARD, client_memory_max(c));
 }
 
 void conn_check_output(struct conn *c)
@@ -41,7 +44,8 @@ void conn_check_output(struct conn *c)
     const bool soft = c->soft_limit_since_us != 0 &&
                       (s->now_us - c->soft_limit_since_us) / 1000 > limit->soft_seconds * 1000;
     const bool hard = limit->hard_bytes != 0 && (c->lost_reply || size >= limit->hard_bytes);
-    if (!soft && !hard)
+    const bool is_stranger = !c->was_authenticated && dispatch_needs_auth(c);
+    if (!soft && !hard && !(is_stranger && size > UNAUTHENTICATED_UNSENT_MAX))
         return;
     s->stats.output_limit_closes++;
     log_warn("client", "closing connection that reached the output buffer limit",
@@ -74,7 +78,10 @@ static bool write_output(struct conn *c)
 static void conn_send(struct conn *c)
 {
     if (c->lost_reply) { /* that of a client with a limit of its own ends it, as in Redis */
-        conn_check_output(c);
+        if (conn_output_max(c) == client_memory_max(c))
+            client_memory_evict(c);
+        else
+            conn_check_output(c);
         c->lost_reply = false;
         if (c->state == CONN_CLOSED)
             return;
@@ -128,5 +135,7 @@ void conns_flush(struct server *s)
     if (keeps_caller)
         conn_note_output(s->busy.caller);
     outlet_turn(s);
+    if (s->busy.caller == NULL)
+        client_memory_turn(s);
     io_threads_give(s->io);
 }

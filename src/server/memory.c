@@ -137,15 +137,24 @@ uint64_t server_memory_needed(struct server *s)
 
 void server_memory(struct server *s, struct memory_figures *memory)
 {
-    *memory = (struct memory_figures){.resident = resident_bytes()};
+    server_data_figures(s, memory);
+    memory->resident = resident_bytes();
     allocator_figures(memory);
     s->stats.peak_memory = MAX(s->stats.peak_memory, memory->used);
     memory->peak = s->stats.peak_memory;
     struct queue_node *node = queue_first(&s->conns);
     for (; node != NULL; node = queue_next(&s->conns, node)) {
         const struct conn *c = container_of(node, struct conn, node);
-        memory->clients += sizeof(*c) + c->in.capacity + c->out.capacity;
+        if (conn_class(c) == CLIENT_REPLICA)
+            memory->replicas += conn_memory(c);
+        else
+            memory->clients += conn_memory(c);
     }
+}
+
+void server_data_figures(struct server *s, struct memory_figures *memory)
+{
+    *memory = (struct memory_figures){0};
     if (s->shard == NULL)
         return;
     struct keyspace *k = shard_keyspace(s->shard);

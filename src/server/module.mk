@@ -3,7 +3,7 @@ libserver_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(JEMALLOC_CFLAGS)
 libserver_a_SOURCES = \
 	%D%/config.h %D%/config.c %D%/config_file.c %D%/config_table.h %D%/config_table.c %D%/config_users.h %D%/config_users.c \
 	%D%/conn.h %D%/conn.c %D%/conn_output.c %D%/conn_socket.c %D%/io_threads.h %D%/io_threads.c %D%/complaints.h %D%/certificate_login.h %D%/certificate_login.c %D%/tls_reload.h %D%/tls_reload.c %D%/handshakes.h %D%/handshakes.c %D%/pause.h %D%/pause.c %D%/script_trail.h %D%/script_trail.c %D%/listen.h %D%/listen.c %D%/sights.h %D%/sights.c %D%/steps.h %D%/steps.c %D%/token.h %D%/token.c %D%/uses.h %D%/uses.c %D%/http_book.h %D%/http_book.c %D%/listener.h %D%/listener.c %D%/local_cluster.c %D%/cluster_nodes.h %D%/cluster_nodes.c %D%/sentinel.h %D%/sentinel.c \
-	%D%/session.h %D%/session.c %D%/confirm.h %D%/confirm.c %D%/judge.h %D%/judge.c %D%/guesses.h %D%/guesses.c %D%/dispatch.h %D%/dispatch_internal.h %D%/dispatch.c %D%/multi.c %D%/account.c %D%/reply_queue.c %D%/refusal.h %D%/refusal.c %D%/intake.h %D%/intake.c %D%/lines.h %D%/lines.c %D%/outlet.h %D%/outlet.c %D%/route.h %D%/route.c %D%/run.h %D%/run.c \
+	%D%/session.h %D%/session.c %D%/confirm.h %D%/confirm.c %D%/judge.h %D%/judge.c %D%/guesses.h %D%/guesses.c %D%/dispatch.h %D%/dispatch_internal.h %D%/dispatch.c %D%/multi.c %D%/account.c %D%/reply_queue.c %D%/refusal.h %D%/refusal.c %D%/intake.h %D%/intake.c %D%/lines.h %D%/lines.c %D%/client_memory.h %D%/client_memory.c %D%/outlet.h %D%/outlet.c %D%/route.h %D%/route.c %D%/run.h %D%/run.c \
 	%D%/pending.h %D%/pending.c %D%/stats.h %D%/stats.c %D%/slowlog.h %D%/slowlog.c \
 	%D%/key_changes.h %D%/key_changes.c %D%/raft_trace_file.h %D%/raft_trace_file.c %D%/latency.h %D%/latency.c \
 	%D%/local.h %D%/local.c %D%/local_connection.c %D%/acl.h %D%/acl.c %D%/local_acl.c \
@@ -18,7 +18,7 @@ libserver_a_SOURCES = \
 	%D%/command_log.h %D%/command_log.c %D%/local_command_log.c \
 	%D%/postponed.h %D%/postponed.c %D%/state.c %D%/replicas.h %D%/replicas.c %D%/service.h %D%/service.c
 
-SERVER_TESTS = tests/unit/test_client_ask tests/unit/test_local tests/unit/test_config tests/unit/test_conn tests/unit/test_conn_output tests/unit/test_latency tests/unit/test_pubsub \
+SERVER_TESTS = tests/unit/test_client_ask tests/unit/test_local tests/unit/test_config tests/unit/test_conn tests/unit/test_conn_output tests/unit/test_client_memory tests/unit/test_latency tests/unit/test_pubsub \
 	tests/unit/test_tracking tests/unit/test_sights tests/unit/test_stand_in tests/unit/test_io_threads tests/unit/test_pipeline
 SERVER_TEST_LIBS = libserver.a libpeer.a libtls.a libmachine.a libcommand.a libkeyspace.a libresp.a libkv.a libbase.a \
 	$(ROCKSDB_LIBS) $(LUA_LIBS) $(EVENT_LIBS) $(JEMALLOC_LIBS) $(OPENSSL_LIBS) $(CMOCKA_LIBS) -lm
@@ -94,6 +94,10 @@ tests_unit_test_conn_input_LDADD = $(SERVER_TEST_LIBS)
 tests_unit_test_conn_output_SOURCES = tests/unit/test_conn_output.c $(CONN_WORLD)
 tests_unit_test_conn_output_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_conn_output_LDADD = $(SERVER_TEST_LIBS)
+
+tests_unit_test_client_memory_SOURCES = tests/unit/test_client_memory.c $(CONN_WORLD)
+tests_unit_test_client_memory_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
+tests_unit_test_client_memory_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_local_SOURCES = tests/unit/test_local.c $(CONN_WORLD)
 tests_unit_test_local_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)

@@ -171,6 +171,7 @@ enum dispatch multi_operation(struct incoming *in)
         if (outcome != DISPATCH_TAKEN)
             return outcome;
         conn_forget_listening(in->conn);
+        in->conn->was_authenticated |= session->is_authenticated;
         session_reset(session);
         return dispatch_ok(in, "RESET");
     }

@@ -52,6 +52,7 @@ void outlet_note(struct conn *c, size_t sent)
     s->unsent_bytes += size;
     s->unsent_bytes -= c->unsent_bytes;
     c->unsent_bytes = size;
+    client_memory_note(c);
 }
 
 bool outlet_may_take(const struct conn *c)

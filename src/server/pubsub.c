@@ -179,10 +179,9 @@ void pubsub_forget_node(struct server *s, uint64_t node)
 
 void subscriber_init(struct subscriber *s)
 {
-    for (int kind = 0; kind < TOPIC_KINDS; kind++) {
+    *s = (struct subscriber){0};
+    for (int kind = 0; kind < TOPIC_KINDS; kind++)
         queue_init(&s->subscriptions[kind]);
-        s->counts[kind] = 0;
-    }
 }
 
 bool pubsub_is_subscriber(const struct conn *c)
@@ -200,6 +199,11 @@ static struct subscription *subscription_of(struct conn *c, struct topic *t)
     const struct subscription_pair pair = {c, t};
     struct dict_node *node = dict_find(&c->server->pubsub.pairs, bytes_of(&pair, sizeof(pair)));
     return node == NULL ? NULL : container_of(node, struct subscription, in_pairs);
+}
+
+static size_t subscription_bytes(const struct topic *t)
+{
+    return sizeof(struct subscription) + t->size;
 }
 
 int pubsub_subscribe(struct conn *c, enum topic_kind kind, struct bytes name)
@@ -220,6 +224,7 @@ int pubsub_subscribe(struct conn *c, enum topic_kind kind, struct bytes name)
     queue_push_back(&t->subscriptions, &sub->in_topic);
     queue_push_back(&c->subscriber.subscriptions[kind], &sub->in_conn);
     c->subscriber.counts[kind]++;
+    c->subscriber.bytes += subscription_bytes(t);
     s->pubsub.subscriptions++;
     count(s, t, 1, 0);
     return 1;
@@ -234,6 +239,7 @@ static void subscription_end(struct subscription *sub)
     queue_remove(&sub->in_topic);
     queue_remove(&sub->in_conn);
     c->subscriber.counts[t->kind]--;
+    c->subscriber.bytes -= subscription_bytes(t);
     s->pubsub.subscriptions--;
     free(sub);
     count(s, t, -1, 0); /* news: it stays until they were told */

@@ -80,6 +80,7 @@ struct pubsub {
 struct subscriber {
     struct queue subscriptions[TOPIC_KINDS]; /* struct subscription */
     uint32_t counts[TOPIC_KINDS];
+    size_t bytes; /* of them and their topics' names */
 };
 
 void pubsub_init(struct pubsub *p);

@@ -154,6 +154,7 @@ static void finish_special(struct slot *slot, const struct reply *reply)
         config_get_finish(slot);
     else if (!failed)
         take_stamps(slot);
+    buf_clear(&c->watching);
 }
 
 static void host_reply_end(void *context, struct reply_slot *shard, const struct reply *reply,

@@ -16,6 +16,7 @@
 #include "command/settings.h"
 #include "node/consensus.h"
 #include "node/shard.h"
+#include "server/client_memory.h"
 #include "server/acl.h"
 #include "server/command_log.h"
 #include "server/complaints.h"
@@ -115,6 +116,7 @@ struct server {
     struct queue conns, ready, outgoing, dead;
     struct queue lines[LINE_COUNT];
     struct intake intake;
+    struct client_memory client_memory;
     uint64_t unsent_bytes;       /* memory of all connections' replies (outlet.h) */
     struct conn *conns_by_id[CONNS_BY_ID];
     uint64_t conn_count;
@@ -215,7 +217,8 @@ uint64_t server_turn(struct server *s);
 struct memory_figures {
     uint64_t used, resident, peak;        /* bytes of the process */
     uint64_t active, held;                /* of the allocator's pages: in use, all */
-    uint64_t clients, cache, dirty; /* bytes of connections, of rows cached, of those not flushed */
+    uint64_t clients, replicas;     /* bytes of connections */
+    uint64_t cache, dirty;          /* bytes of rows cached, of those not flushed */
     uint64_t windows;               /* bytes, beside those of the cache */
     uint64_t dataset;               /* logical bytes of all keys */
     uint64_t keys, hits, misses;          /* hits and misses of the row cache */
@@ -224,6 +227,8 @@ struct memory_figures {
     uint64_t buried, purged;              /* deleted objects whose rows are still there; are gone */
 };
 void server_memory(struct server *s, struct memory_figures *memory);
+/* From cache on; those before stay 0. It asks neither allocator nor kernel nor each client. */
+void server_data_figures(struct server *s, struct memory_figures *memory);
 uint64_t server_memory_limit(void); /* that the process can have at most */
 /* That the settings allow it with one request under way. */
 uint64_t server_memory_needed(struct server *s);

@@ -20,7 +20,6 @@ void session_clear(struct session *s)
     free(s->name);
     free(s->library_name);
     free(s->library_version);
-    free(s->watches);
     session_init(s);
 }
 
@@ -35,6 +34,18 @@ void session_reset(struct session *s)
     s->can_redirect = s->imports = false;
     s->user = 0;
     s->is_authenticated = false; /* the caller knows whether a password is asked for */
+}
+
+static size_t name_bytes(const char *name)
+{
+    return name == NULL ? 0 : strlen(name) + 1;
+}
+
+size_t session_memory(const struct session *s)
+{
+    return name_bytes(s->name) + name_bytes(s->library_name) + name_bytes(s->library_version) +
+           s->queue.capacity + s->secrets.capacity + s->queue_capacity * sizeof(*s->ends) +
+           s->watch_capacity * sizeof(*s->watches) + s->watched_bytes;
 }
 
 bool session_set_name(char **name, struct bytes text)
@@ -181,6 +192,7 @@ bool session_watch(struct session *s, const struct watch *watch)
         s->watches = xrealloc(s->watches, s->watch_capacity * sizeof(*s->watches));
     }
     dict_add(&s->watched, &key->node);
+    s->watched_bytes += sizeof(*key) + key->size;
     s->watches[s->watch_count] = *watch;
     s->watches[s->watch_count++].key = bytes_from(name, sizeof(watch->selected));
     return true;
@@ -188,13 +200,18 @@ bool session_watch(struct session *s, const struct watch *watch)
 
 void session_unwatch(struct session *s)
 {
+    if (s->watch_capacity == 0)
+        return;
     struct dict_node *node = dict_first(&s->watched), *next;
     for (; node != NULL; node = next) {
         next = dict_next(&s->watched, node);
         free(container_of(node, struct watched_key, node));
     }
     dict_clear(&s->watched);
-    s->watch_count = 0;
+    free(s->watches);
+    s->watches = NULL;
+    s->watch_count = s->watch_capacity = 0;
+    s->watched_bytes = 0;
 }
 
 void session_exec_request(const struct session *s, struct arena *arena, struct request *request)

@@ -48,6 +48,7 @@ struct session {
 
     struct watch *watches; /* keys lie in watched */
     uint32_t watch_count, watch_capacity;
+    size_t watched_bytes;
     struct dict watched;   /* initialized at the first watch */
 };
 
@@ -61,6 +62,7 @@ void session_init(struct session *s);
 void session_clear(struct session *s);
 /* RESET: as a new connection, but for authentication. */
 void session_reset(struct session *s);
+size_t session_memory(const struct session *s); /* bytes, beside the struct */
 
 /* Takes printable text without blanks; false: it is not. Empty takes the name off. */
 bool session_set_name(char **name, struct bytes text);

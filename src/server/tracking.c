@@ -160,6 +160,7 @@ static bool use_prefix(struct conn *c, struct bytes text)
     *use = (struct prefix_use){.conn = c, .prefix = p};
     queue_push_back(&p->uses, &use->in_prefix);
     queue_push_back(&c->tracker.prefixes, &use->in_conn);
+    c->tracker.prefix_bytes += sizeof(*use) + p->size;
     return true;
 }
 

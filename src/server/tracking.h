@@ -40,6 +40,7 @@ struct tracker {
     bool caching;           /* CLIENT CACHING: of the next command */
     uint64_t redirect;      /* id; 0 = to itself */
     struct queue prefixes;  /* struct prefix_use */
+    size_t prefix_bytes;    /* of them and their texts */
 };
 
 struct tracking_options {

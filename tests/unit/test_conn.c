@@ -355,10 +355,10 @@ static void the_largest_clients_go_first_when_all_hold_too_much(void **state)
     struct conn *small = connect_one(w->server, &other);
     static char text[65536];
     memset(text, 'x', sizeof(text));
-    send_text(w, "*1\r\n$100000\r\n");
+    send_text(w, "*1\r\n$200000\r\n");
     send_bytes(w, bytes_of(text, sizeof(text)));
-    assert_true(conn_memory(w->conn) > 65536);
-    w->server->config.maxmemory_clients = 65536;
+    assert_true(conn_memory(w->conn) > CLIENT_MEMORY_LIMIT_MIN);
+    w->server->config.maxmemory_clients = CLIENT_MEMORY_LIMIT_MIN;
     w->conn->session.no_evict = true;
     conns_cron(w->server);
     assert_false(w->conn->state == CONN_CLOSED);
