@@ -622,8 +622,6 @@ void cache_turn(struct cache *c)
     if (c->cut != NULL)
         cache_clean_some(c, c->size_bytes == 0 ? SIZE_MAX
                                                : CLEAN_PER_TURN + c->cut->level.dirty_count / 1024);
-    if (c->warmth == WARM_READING)
-        cache_warm_some(c);
     evict(c);
     give_buckets_back(c);
     cache_trim_windows(c);
@@ -633,7 +631,7 @@ void cache_turn(struct cache *c)
 bool cache_has_slices(const struct cache *c)
 {
     return (c->cut != NULL && c->cut->is_ingested) || is_sweeping(c) ||
-           has_spare_buckets(c) || c->warmth == WARM_READING || cache_has_spare_windows(c);
+           has_spare_buckets(c) || cache_has_spare_windows(c);
 }
 
 uint64_t cache_misses(const struct cache *c)

@@ -238,15 +238,23 @@ void cache_set_read_only(struct cache *c, bool read_only);
  * and until the next cut: it is not asked for them. UINT64_MAX: nothing is known. */
 void cache_set_fresh_version(struct cache *c, uint64_t version);
 
-/* From now on the turns read the store, if all of it fits: what is not in memory is known not to be
- * there then. To be called when there is time; it takes a processor's tenth for some seconds. */
-void cache_warm(struct cache *c);
-/* After it has grown: the next cache_warm() reads a store that did not fit before. */
+/* Warming: a store that seems to fit is read in slices, by any thread. After the last one, what is
+ * not in memory is known not to be there. */
+struct warm_slice {
+    struct buf from, rows, next; /* rows: { size:4 key size:4 value }; no next: the last slice */
+    uint64_t store_version;
+    bool is_read;
+    enum status status;
+    struct error error;
+};
+bool cache_is_warming(const struct cache *c);
+void cache_warm_next(const struct cache *c, struct warm_slice *slice);
+void warm_slice_read(struct warm_slice *slice, struct kv *store);
+/* Outside of savepoints, and before any cache_reset(). One that is unread or outdated is ignored. */
+void cache_warm_take(struct cache *c, const struct warm_slice *slice);
+void warm_slice_clear(struct warm_slice *slice);
+/* Starts over, if rows are lacking and the store seems to fit now. */
 void cache_warm_again(struct cache *c);
-/* Where that goes on, borrowed until the next turn. false: it is not under way. */
-bool cache_warm_place(const struct cache *c, struct bytes *key);
-/* While it is held, the turns read nothing for it. */
-void cache_warm_hold(struct cache *c, bool is_held);
 
 /* End of a turn of the data loop: evicts, and does a slice of the work that a flush left. */
 void cache_turn(struct cache *c);

@@ -118,10 +118,9 @@ struct cache {
     uint64_t windows_lap;             /* of the hand, as they know it */
     struct gaps gaps;       /* between rows that can be seen, in any source */
     uint64_t fresh_version; /* items of this version on are not in the store */
-    enum { WARM_NOT_YET, WARM_READING, WARM, WARM_NEVER } warmth; /* WARM: the notes count */
-    bool has_evicted;       /* rows that are in the store; since the cache was made or reset */
+    enum { WARM_READING, WARM, WARM_NEVER } warmth; /* WARM: the notes count */
+    bool has_evicted;       /* rows that are in the store; since warming began */
     struct buf warm_from;   /* WARM_READING: the next row of the store */
-    bool is_warming_held;
     uint32_t absent[1024];  /* hashes of rows that were looked for in vain */
     size_t hand;            /* the clock's: a bucket */
     uint64_t lap;
@@ -220,7 +219,6 @@ bool cache_is_image(const struct row *row);
 /* --- what the store has beside the table (cache_warm.c) --------------------------------------- */
 
 void cache_warm_begin(struct cache *c);
-void cache_warm_some(struct cache *c);
 /* False: a row that the table does not have is not in the store either. */
 bool cache_store_may_have(const struct cache *c, uint32_t hash);
 /* A row of the hand's bucket leaves the table, and is the store's alone. */

@@ -8,12 +8,14 @@
  *     evicted  +1        read again  -1        a bucket is split: both may have them all
  *
  * The counts say nothing before all rows of the store were in the table once: a state that fits in
- * the cache is read after the start, some rows a turn. One that does not fit is not read,
- * and its store always asked. */
+ * the cache is read in slices. One that does not fit is not read, and its store always asked. */
 
 #include "keyspace/cache_rows.h"
 
-#define WARM_PER_TURN 128
+#include "base/encode.h"
+
+#define SLICE_ROWS 1024 /* the data loop takes them in at once */
+#define SLICE_BYTES ((size_t)512 << 10)
 #define WARM_BYTES_MAX(c) ((c)->size_bytes - (c)->size_bytes / 8)
 
 static void take_in(struct cache *c, struct bytes key, struct bytes value)
@@ -26,22 +28,51 @@ static void take_in(struct cache *c, struct bytes key, struct bytes value)
         memcpy(row_value(row), value.data, value.size);
 }
 
-/* What changes meanwhile is in the table: each turn reads the store as it is now. */
-static void read_some(struct cache *c, size_t count)
+void cache_warm_next(const struct cache *c, struct warm_slice *slice)
 {
-    struct kv_iterator *store = kv_iterate_once(c->kv, (struct kv_range){buf_bytes(&c->warm_from),
-                                                                         BYTES_NONE});
-    bool is_row = kv_iterator_first(store);
-    for (size_t i = 0; i < count && is_row; i++, is_row = kv_iterator_next(store))
-        take_in(c, kv_iterator_key(store), kv_iterator_value(store));
-    struct error e;
-    if (!is_row && kv_iterator_status(store, &e) != STATUS_OK)
-        cache_read_failed(&e);
-    buf_reset(&c->warm_from);
+    *slice = (struct warm_slice){.store_version = cache_store_version(c)};
+    buf_set(&slice->from, buf_bytes(&c->warm_from));
+}
+
+void warm_slice_read(struct warm_slice *slice, struct kv *store)
+{
+    const struct kv_range rest = {buf_bytes(&slice->from), BYTES_NONE};
+    struct kv_iterator *rows = kv_iterate_once(store, rest);
+    bool is_row = kv_iterator_first(rows);
+    for (size_t i = 0; is_row && i < SLICE_ROWS && slice->rows.size < SLICE_BYTES; i++) {
+        buf_append_sized(&slice->rows, kv_iterator_key(rows));
+        buf_append_sized(&slice->rows, kv_iterator_value(rows));
+        is_row = kv_iterator_next(rows);
+    }
     if (is_row)
-        buf_append_bytes(&c->warm_from, kv_iterator_key(store));
-    kv_iterator_free(store);
-    if (!is_row)
+        buf_set(&slice->next, kv_iterator_key(rows));
+    slice->status = kv_iterator_status(rows, &slice->error);
+    slice->is_read = true;
+    kv_iterator_free(rows);
+}
+
+void warm_slice_clear(struct warm_slice *slice)
+{
+    buf_clear(&slice->from);
+    buf_clear(&slice->rows);
+    buf_clear(&slice->next);
+}
+
+/* What was changed since the slice began is in the table, until the next ingest at least. */
+void cache_warm_take(struct cache *c, const struct warm_slice *slice)
+{
+    if (slice->status != STATUS_OK)
+        cache_read_failed(&slice->error);
+    if (!slice->is_read || !cache_is_warming(c) || slice->store_version != cache_store_version(c) ||
+        !bytes_equal(buf_bytes(&slice->from), buf_bytes(&c->warm_from)))
+        return;
+    struct reader rest;
+    for (reader_init(&rest, buf_bytes(&slice->rows)); reader_left(&rest) > 0;) {
+        const struct bytes key = reader_sized(&rest);
+        take_in(c, key, reader_sized(&rest));
+    }
+    buf_set(&c->warm_from, buf_bytes(&slice->next));
+    if (slice->next.size == 0)
         c->warmth = WARM;
     else if (c->bytes > WARM_BYTES_MAX(c))
         c->warmth = WARM_NEVER;
@@ -55,13 +86,33 @@ static bool store_may_fit(const struct cache *c)
     return stats.disk_bytes < WARM_BYTES_MAX(c);
 }
 
-void cache_warm_begin(struct cache *c)
+/* false also if it begins with many deleted rows. */
+static bool store_is_empty(const struct cache *c)
 {
-    c->warmth = store_may_fit(c) ? WARM_NOT_YET : WARM_NEVER;
+    struct error e;
+    struct kv_iterator *rows = kv_iterate_near(c->kv, (struct kv_range){BYTES_NONE, BYTES_NONE});
+    const bool is_row = kv_iterator_first(rows);
+    const enum status status = kv_iterator_status(rows, &e);
+    if (status != STATUS_OK && status != STATUS_BUSY)
+        cache_read_failed(&e);
+    kv_iterator_free(rows);
+    return !is_row && status == STATUS_OK;
+}
+
+static void start_over(struct cache *c)
+{
+    c->warmth = WARM_READING;
     buf_reset(&c->warm_from);
     c->has_evicted = false;
-    if (c->warmth == WARM_NOT_YET)
-        read_some(c, 0); /* there is nothing to read in a new node's */
+}
+
+void cache_warm_begin(struct cache *c)
+{
+    start_over(c);
+    if (!store_may_fit(c))
+        c->warmth = WARM_NEVER;
+    else if (store_is_empty(c))
+        c->warmth = WARM;
 }
 
 void cache_warm_again(struct cache *c)
@@ -70,30 +121,12 @@ void cache_warm_again(struct cache *c)
         return;
     for (size_t bucket = 0; bucket < table_bucket_count(&c->table); bucket++)
         table_set_note(&c->table, bucket, 0);
-    cache_warm_begin(c);
+    start_over(c);
 }
 
-void cache_warm(struct cache *c)
+bool cache_is_warming(const struct cache *c)
 {
-    if (c->warmth == WARM_NOT_YET)
-        c->warmth = WARM_READING;
-}
-
-bool cache_warm_place(const struct cache *c, struct bytes *key)
-{
-    *key = buf_bytes(&c->warm_from);
     return c->warmth == WARM_READING;
-}
-
-void cache_warm_hold(struct cache *c, bool is_held)
-{
-    c->is_warming_held = is_held;
-}
-
-void cache_warm_some(struct cache *c)
-{
-    if (!c->is_warming_held)
-        read_some(c, WARM_PER_TURN);
 }
 
 bool cache_store_may_have(const struct cache *c, uint32_t hash)

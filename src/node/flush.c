@@ -24,7 +24,6 @@
 #define PRESSED_US 10000      /* a look at the cache while writers wait for it */
 #define SLICE_PAUSE_US 1000   /* between slices of the cache's own work */
 #define RANGES_US 1000000     /* dropped ranges, and the memory of their rows, wait no longer */
-#define WARM_AFTER_US 5000000 /* who has just started has other things to do */
 /* A flush starts at this part of the cache's size: a key that changes often is then written once.
  * With a quarter MSET was 12 % slower, and memory the same. */
 #define DIRTY_SHARE 2
@@ -242,7 +241,7 @@ void flush_open(struct shard *s)
 {
     s->flushed_us = s->now_us;
     s->flush_retry_us = 0;
-    s->warm_us = s->now_us + WARM_AFTER_US;
+    warming_open(s);
     s->durable_index = s->applied_index;
     s->durable_term = s->applied_term;
     s->durable_due = s->applied_index > 0;
@@ -276,7 +275,7 @@ static void resize_some(struct shard *s)
     cache_resize(s->cache, MAX(s->o.cache_bytes, needed));
     s->is_resizing = needed > s->o.cache_bytes;
     if (s->o.cache_bytes > stats.size_bytes)
-        cache_warm_again(s->cache);
+        warming_after_growth(s);
 }
 
 void flush_turn(struct shard *s)
@@ -285,8 +284,6 @@ void flush_turn(struct shard *s)
         resize_some(s);
     note_progress(s);
     tell_durable(s);
-    if (s->now_us >= s->warm_us)
-        cache_warm(s->cache);
     struct cache_stats stats;
     if (s->flush.cut != NULL || s->now_us < s->flush_retry_us)
         return;

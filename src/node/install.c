@@ -71,7 +71,8 @@ void install_turn(struct shard *s)
         s->flush.is_awaited = true;
     if (s->install.step == INSTALL_DUE && !waits_for_entries(s) && s->flush.cut == NULL &&
         s->fetches.busy_count == 0 && s->rehearsals.count == 0 && s->long_count == 0 &&
-        s->read_ahead.busy_count == 0 && !s->purge.is_surveying && !s->shrink.is_looking) {
+        s->read_ahead.busy_count == 0 && !s->purge.is_surveying && !s->shrink.is_looking &&
+        !s->warming.is_busy) {
         s->install.ok = s->applied_index < s->install.index;
         if (s->install.ok) {
             change_state(s);

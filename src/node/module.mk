@@ -8,7 +8,7 @@ libnode_a_SOURCES += %D%/consensus.h %D%/consensus_internal.h %D%/consensus_part
 	%D%/backup.h %D%/backup.c %D%/archive.h %D%/archive.c %D%/rdb_save.h %D%/rdb_save.c
 libnode_a_SOURCES += %D%/leader_clock.h %D%/leader_clock.c %D%/pace.h %D%/pace.c
 libnode_a_SOURCES += %D%/phases.h %D%/shard.h %D%/shard_internal.h %D%/shard.c %D%/batch.h %D%/batch.c \
-	%D%/room.c %D%/propose.c %D%/resume.c %D%/apply_loop.c %D%/backlog.c %D%/relay.h %D%/relay.c %D%/reads.c %D%/cold.c %D%/long_reads.c %D%/fetch.c %D%/rehearse.c %D%/read_ahead.c %D%/prepare.c %D%/expiry.c %D%/eviction.c %D%/flush.c %D%/purge.c %D%/shrink.c %D%/install.c %D%/blocked.c
+	%D%/room.c %D%/propose.c %D%/resume.c %D%/apply_loop.c %D%/backlog.c %D%/relay.h %D%/relay.c %D%/reads.c %D%/cold.c %D%/long_reads.c %D%/fetch.c %D%/rehearse.c %D%/read_ahead.c %D%/warming.c %D%/prepare.c %D%/expiry.c %D%/eviction.c %D%/flush.c %D%/purge.c %D%/shrink.c %D%/install.c %D%/blocked.c
 
 NODE_TESTS = tests/unit/test_shard tests/unit/test_shard_random tests/unit/test_blocked tests/unit/test_relay tests/unit/test_room \
 	tests/unit/test_lives tests/unit/test_install tests/unit/test_backlog tests/unit/test_timeouts
@@ -48,6 +48,12 @@ tests_unit_test_read_ahead_SOURCES = tests/unit/test_read_ahead.c tests/unit/col
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
 tests_unit_test_read_ahead_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_read_ahead_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/test_warming
+tests_unit_test_warming_SOURCES = tests/unit/test_warming.c tests/unit/cold_world.h \
+	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
+tests_unit_test_warming_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_warming_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_cold_eviction
 tests_unit_test_cold_eviction_SOURCES = tests/unit/test_cold_eviction.c tests/unit/cold_world.h \

@@ -1,6 +1,6 @@
 /* read_ahead.c -- a reader goes ahead of the consumers of large queues, so that their next writes
  * find the store's blocks in memory. A rehearsal cannot: it knows a queue as it was last flushed.
- * The search for keys to evict, and the filling of the cache after a start, are such consumers too.
+ * The search for keys to evict is such a consumer too.
  *
  *     ... consumed ... | mark ... the last stretch ... ahead | ... on the disk
  *
@@ -51,8 +51,7 @@ static void walk(struct trail *t, struct kv *state)
 {
     const bool is_forward = t->direction == FORWARD;
     const struct kv_range range = {buf_bytes(&t->lower), buf_bytes(&t->upper)};
-    /* The whole store would fill the cache of blocks for nothing: the system's memory will do. */
-    struct kv_iterator *i = (range.to.size == 0 ? kv_iterate_once : kv_iterate_near)(state, range);
+    struct kv_iterator *i = kv_iterate_near(state, range);
     bool is_row = (is_forward ? kv_iterator_seek : kv_iterator_seek_back)(i, buf_bytes(&t->ahead));
     for (size_t read = 0; is_row && read < t->stretch && is_wanted(t);) {
         read += kv_iterator_key(i).size + kv_iterator_value(i).size;
@@ -165,16 +164,6 @@ static void tell(void *context, const struct queue_place *place)
     struct trail *t = trail_of(context, place);
     if (t != NULL)
         follow(context, t, place);
-}
-
-/* Nobody waits for this consumer, so it waits for its reader. */
-void read_ahead_of_warming(struct shard *s)
-{
-    struct queue_place place = {.direction = FORWARD};
-    struct trail *t = cache_warm_place(s->cache, &place.key) ? trail_of(s, &place) : NULL;
-    if (t != NULL)
-        follow(s, t, &place);
-    cache_warm_hold(s->cache, t != NULL && t->is_busy && t->is_late);
 }
 
 void read_ahead_open(struct shard *s)

@@ -124,6 +124,7 @@ void shard_close(struct shard *s)
     fetch_free_all(s);
     rehearse_free_all(s);
     read_ahead_free_all(s);
+    warm_slice_clear(&s->warming.slice);
     prepare_free_all(s);
     blocked_free_all(s);
     relay_free_all(s);
@@ -335,7 +336,7 @@ static uint64_t due_us(const struct shard *s)
     due = MIN(due, MIN(expiry_due_us(s), flush_due_us(s)));
     due = MIN(due, MIN(blocked_due_us(s), s->eviction_at_us));
     due = MIN(due, MIN(purge_due_us(s), shrink_due_us(s)));
-    due = MIN(due, prepare_due_us(s));
+    due = MIN(due, MIN(prepare_due_us(s), warming_due_us(s)));
     if (!s->contacted && s->leader != 0)
         due = MIN(due, s->contact_retry_us);
     if (s->stop_due || s->install.step == INSTALL_TELL || s->told_index != s->applied_index ||
@@ -406,7 +407,7 @@ uint64_t shard_turn(struct shard *s)
     relay_tell_taken(s);
     flush_turn(s);
     shrink_turn(s);
-    read_ahead_of_warming(s);
+    warming_turn(s);
     cache_turn(s->cache);
     if (has_read || s->applied_index != applied_before)
         note_slow_commands(s, s->applied_index != applied_before);

@@ -70,6 +70,14 @@ struct read_ahead {
     uint32_t count, busy_count, hand;
 };
 
+struct warming {
+    struct job job;
+    struct kv *kv;
+    struct warm_slice slice; /* the reader's while is_busy */
+    uint64_t began_us, next_us;
+    bool is_busy;
+};
+
 #define COLD_CHAINS 256
 
 /* Keys that a choice of victims waits for (eviction.c). */
@@ -223,6 +231,7 @@ struct shard {
     struct fetches fetches;
     struct rehearsals rehearsals;
     struct read_ahead read_ahead;
+    struct warming warming;
     struct preparations preparations;
     /* cold.c */
     struct queue cold, cold_ready; /* struct batch, a connection's each: waits for rows; may run */
@@ -246,7 +255,7 @@ struct shard {
 
     /* flush.c */
     struct flush flush;
-    uint64_t flushed_us, flush_retry_us, warm_us, log_bytes;
+    uint64_t flushed_us, flush_retry_us, log_bytes;
     bool is_resizing; /* the cache does not have o.cache_bytes yet */
     uint64_t durable_index, durable_term, flush_to; /* the last: as MAIL_FLUSH asked */
     bool flush_wanted, durable_due, purging;
@@ -420,8 +429,14 @@ void rehearse_free_all(struct shard *s);
 /* --- read_ahead.c ----------------------------------------------------------------------------- */
 
 void read_ahead_open(struct shard *s);
-void read_ahead_of_warming(struct shard *s);
 void read_ahead_free_all(struct shard *s);
+
+/* --- warming.c -------------------------------------------------------------------------------- */
+
+void warming_open(struct shard *s);
+void warming_turn(struct shard *s);
+void warming_after_growth(struct shard *s); /* of the cache's size */
+uint64_t warming_due_us(const struct shard *s);
 
 /* --- prepare.c -------------------------------------------------------------------------------- */
 

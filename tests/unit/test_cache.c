@@ -103,6 +103,8 @@ struct run {
     size_t fetched_key; /* KEYS: none; as the store was at this version */
     uint64_t fetched_version;
     bool is_fetched; /* there was one */
+    struct warm_slice slice;
+    bool has_slice;
     struct cache_view *view; /* NULL: none is open; of the rows that begin with prefix, */
     struct bytes prefix;
     struct model viewed; /* as they were then */
@@ -405,6 +407,26 @@ static void flush_a_stage(struct run *r)
     }
 }
 
+static void drop_slice(struct run *r)
+{
+    warm_slice_clear(&r->slice);
+    r->has_slice = false;
+}
+
+static void warm_a_stage(struct run *r)
+{
+    if (!r->has_slice) {
+        r->has_slice = cache_is_warming(r->cache);
+        if (r->has_slice)
+            cache_warm_next(r->cache, &r->slice);
+    } else if (!r->slice.is_read) {
+        warm_slice_read(&r->slice, r->kv);
+    } else {
+        cache_warm_take(r->cache, &r->slice);
+        drop_slice(r);
+    }
+}
+
 static void do_something(struct run *r)
 {
     const uint64_t what = prng_below(&r->prng, 1000);
@@ -415,6 +437,8 @@ static void do_something(struct run *r)
         change(r, i);
     else if (what < 430)
         put_from_itself(r, i);
+    else if (what < 440 && r->savepoints == 0)
+        warm_a_stage(r);
     else if (what < 885)
         get(r, i);
     else if (what < 890 && r->view == NULL)
@@ -482,15 +506,13 @@ static void run_on(struct disk *disk, const char *path, uint64_t seed, size_t op
         if (prng_chance(&r->prng, 1, 1000)) {
             cache_resize(r->cache, sizes[prng_below(&r->prng, 4)]);
             cache_warm_again(r->cache);
-            cache_warm(r->cache);
         }
         if (prng_chance(&r->prng, 1, 3000)) {
             compare_with_store(r);
             r->fetched_key = KEYS; /* nobody reads while the store is another */
             cache_reset(r->cache, r->kv);
             cache_resize(r->cache, sizes[prng_below(&r->prng, 4)]);
-            if (prng_chance(&r->prng, 2, 3))
-                cache_warm(r->cache);
+            drop_slice(r);
         }
     }
     compare_with_store(r);
@@ -498,6 +520,7 @@ static void run_on(struct disk *disk, const char *path, uint64_t seed, size_t op
     kv_close(r->kv);
     model_clear(&r->model);
     buf_clear(&r->fetched);
+    drop_slice(r);
     for (uint32_t n = 0; n < CACHE_SAVEPOINTS_MAX; n++)
         model_clear(&r->saved[n]);
     free(r);
@@ -643,6 +666,7 @@ static void a_cut_is_read_while_all_changes(void **state)
     kv_close(r->kv);
     kv_mem_disk_free(disk);
     buf_clear(&r->fetched);
+    drop_slice(r);
     model_clear(&r->model);
     for (uint32_t n = 0; n < CACHE_SAVEPOINTS_MAX; n++)
         model_clear(&r->saved[n]);
@@ -1089,6 +1113,21 @@ static void glances_keep_a_bounded_part_of_what_they_see(void **state)
     kv_mem_disk_free(disk);
 }
 
+static void warm_one_slice(struct cache *c, struct kv *kv)
+{
+    struct warm_slice slice;
+    cache_warm_next(c, &slice);
+    warm_slice_read(&slice, kv);
+    cache_warm_take(c, &slice);
+    warm_slice_clear(&slice);
+}
+
+static void warm(struct cache *c, struct kv *kv)
+{
+    while (cache_is_warming(c))
+        warm_one_slice(c, kv);
+}
+
 /* By a node that starts, in slices; then only what was evicted costs a look-up there. */
 static void a_store_that_fits_is_read_at_the_start_and_asked_no_more(void **state)
 {
@@ -1102,13 +1141,10 @@ static void a_store_that_fits_is_read_at_the_start_and_asked_no_more(void **stat
     put_small(c, 0, ROWS);
     flush(c, kv);
     cache_reset(c, kv);
-    assert_false(cache_has_slices(c));
-    cache_warm(c);
-    assert_true(cache_has_slices(c));
+    assert_true(cache_is_warming(c));
     put_small(c, 10, 11); /* what changes meanwhile counts */
     cache_del(c, BYTES("Ia2990"));
-    while (cache_has_slices(c))
-        cache_turn(c);
+    warm(c, kv);
     assert_true(cache_get(c, BYTES("Ia0010"), &value));
     assert_true(cache_get(c, BYTES("Ia2999"), &value));
     assert_false(cache_get(c, BYTES("Ia2990"), &value));
@@ -1141,33 +1177,74 @@ static void assert_small(struct cache *c, int from, int to)
 static void rows_that_are_evicted_while_the_store_is_read_are_found(void **state)
 {
     (void)state;
-    enum { ROWS = 1000 };
+    enum { ROWS = 4000 };
     struct kv_mem_disk *disk = kv_mem_disk_new(1);
     struct kv *kv = store_new(disk);
     struct cache *c = cache_new(kv, 1000000);
     put_small(c, 0, ROWS);
     flush(c, kv);
     cache_reset(c, kv);
-    cache_warm(c);
-    cache_turn(c);
-    cache_warm_hold(c, true);
+    warm_one_slice(c, kv);
     cache_resize(c, 0);
     cache_turn(c);
     cache_resize(c, 1000000);
     assert_small(c, ROWS / 2, ROWS); /* others, of the same buckets */
-    cache_warm_hold(c, false);
-    while (cache_has_slices(c))
-        cache_turn(c);
+    warm(c, kv);
     assert_small(c, 0, 100);
     assert_false(cache_has_all(c));
     cache_warm_again(c);
-    for (cache_warm(c); cache_has_slices(c);)
-        cache_turn(c);
+    warm(c, kv);
     assert_true(cache_has_all(c));
     const uint64_t misses = cache_misses(c);
     assert_small(c, 0, ROWS);
     assert_false(cache_lacks(c, BYTES("Ianone")));
     assert_int_equal(cache_misses(c), misses);
+    cache_free(c);
+    kv_close(kv);
+    kv_mem_disk_free(disk);
+}
+
+static void evict_all(struct cache *c)
+{
+    cache_resize(c, 0);
+    cache_turn(c);
+    cache_resize(c, 1000000);
+}
+
+static void a_slice_from_before_a_flush_or_a_new_beginning_is_ignored(void **state)
+{
+    (void)state;
+    enum { ROWS = 4000 };
+    struct kv_mem_disk *disk = kv_mem_disk_new(1);
+    struct kv *kv = store_new(disk);
+    struct cache *c = cache_new(kv, 1000000);
+    struct warm_slice slice;
+    struct bytes value;
+    put_small(c, 0, ROWS);
+    flush(c, kv);
+    cache_reset(c, kv);
+
+    cache_warm_next(c, &slice);
+    cache_warm_take(c, &slice); /* unread, which is not the end of the store */
+    assert_true(cache_is_warming(c));
+    warm_slice_read(&slice, kv);
+    cache_del(c, BYTES("Ia0000"));
+    flush(c, kv);
+    evict_all(c);
+    cache_warm_take(c, &slice);
+    warm_slice_clear(&slice);
+    assert_false(cache_get(c, BYTES("Ia0000"), &value));
+
+    warm_one_slice(c, kv);
+    cache_warm_next(c, &slice);
+    warm_slice_read(&slice, kv);
+    evict_all(c);
+    cache_warm_again(c);
+    cache_warm_take(c, &slice);
+    warm_slice_clear(&slice);
+    warm(c, kv);
+    assert_true(cache_has_all(c));
+    assert_small(c, 1, ROWS);
     cache_free(c);
     kv_close(kv);
     kv_mem_disk_free(disk);
@@ -1192,6 +1269,7 @@ int main(void)
         cmocka_unit_test(glances_keep_a_bounded_part_of_what_they_see),
         cmocka_unit_test(a_small_walk_asks_the_store_once_after_each_flush),
         cmocka_unit_test(rows_that_are_evicted_while_the_store_is_read_are_found),
+        cmocka_unit_test(a_slice_from_before_a_flush_or_a_new_beginning_is_ignored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

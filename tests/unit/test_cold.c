@@ -508,7 +508,7 @@ static void behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop(void **stat
     struct sw_world w;
     begin(&w);
     measure_reads(&w, 400);
-    w.shard->warm_us = NEVER; /* seconds pass */
+    w.shard->warming.next_us = NEVER; /* seconds pass */
     reads_sleep = true;
     fetched_in_the_end(&w);
     for (int quick = 0; quick < 4; quick++) {

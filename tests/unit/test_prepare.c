@@ -304,7 +304,7 @@ static void a_write_does_not_wait_for_a_disk_that_hangs(void **state)
     (void)state;
     struct sw_world w;
     begin(&w, FEATURE_LEVEL_MAX);
-    w.shard->warm_us = NEVER; /* seconds pass: the cache would be filled by a reader too */
+    w.shard->warming.next_us = NEVER; /* seconds pass: the cache would be filled by a reader too */
     const struct request del = naming("del", 200);
     assert_true(waits(&w, &del));
     for (int i = 0; i < 5; i++) { /* slow is not hung */

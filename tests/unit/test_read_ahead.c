@@ -170,32 +170,6 @@ static void few_readers_are_taken_and_a_snapshot_waits_for_them(void **state)
     sw_clear(&w);
 }
 
-static uint64_t cached_rows(const struct sw_world *w)
-{
-    struct cache_stats stats;
-    cache_stats(w->shard->cache, &stats);
-    return stats.rows;
-}
-
-static void the_cache_is_filled_no_faster_than_its_reader_goes(void **state)
-{
-    (void)state;
-    struct sw_world w;
-    begin(&w);
-    w.now_us = w.shard->warm_us;
-    turns(&w);
-    const uint64_t rows = cached_rows(&w);
-    assert_in_range(rows, 1, ELEMENTS);
-    assert_int_equal(w.fetch_count, 1);
-    turns(&w);
-    assert_int_equal(cached_rows(&w), rows);
-    for (int i = 0; i < 100 && !cache_has_all(w.shard->cache); i++)
-        fetch_all(&w);
-    assert_true(cache_has_all(w.shard->cache));
-    fetch_all(&w);
-    sw_clear(&w);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -203,7 +177,6 @@ int main(void)
         cmocka_unit_test(nothing_is_read_for_one_pop_a_small_list_or_a_stack),
         cmocka_unit_test(a_group_that_was_set_back_is_followed_again_after_a_flush),
         cmocka_unit_test(few_readers_are_taken_and_a_snapshot_waits_for_them),
-        cmocka_unit_test(the_cache_is_filled_no_faster_than_its_reader_goes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

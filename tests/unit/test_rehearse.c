@@ -523,7 +523,7 @@ static void entries_of_warm_writes_are_seldom_rehearsed(void **state)
     struct sw_world w;
     begin(&w);
     measure_reads(&w, 0);
-    w.shard->warm_us = NEVER;
+    w.shard->warming.next_us = NEVER;
     write_now(&w, "EXISTS z");
     for (const uint64_t end_us = w.now_us + 400000; w.now_us < end_us;) {
         for (int i = 0; i < 50; i++)
