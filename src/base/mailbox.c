@@ -50,7 +50,7 @@ struct mailbox *mailbox_new_blocking(size_t message_size, size_t capacity)
     CHECK(outcome == 0);
     m->message_size = message_size;
     m->capacity = capacity;
-    m->messages = xcalloc(capacity, message_size);
+    m->messages = xreserve(capacity, message_size);
     m->fd = -1;
     if (sem_init(&m->wakes, 0, 0) != 0)
         panic("sem_init: %s", strerror(errno));
@@ -74,7 +74,7 @@ void mailbox_free(struct mailbox *m)
         close(m->fd);
     sem_destroy(&m->wakes);
     pthread_mutex_destroy(&m->mutex);
-    free(m->messages);
+    xreserve_free(m->messages, m->capacity, m->message_size);
     free(m);
 }
 

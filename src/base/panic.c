@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -148,4 +149,26 @@ char *xstrdup(const char *text)
 {
     const size_t size = strlen(text) + 1;
     return memcpy(xmalloc(size), text, size);
+}
+
+#define MAPPED_BYTES_MIN ((size_t)1 << 20)
+
+void *xreserve(size_t count, size_t size)
+{
+    size_t bytes;
+    if (__builtin_mul_overflow(count, size, &bytes) || bytes < MAPPED_BYTES_MIN)
+        return xcalloc(count, size);
+    void *data = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+                      MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (data == MAP_FAILED)
+        panic("out of memory: %zu bytes", bytes);
+    return data;
+}
+
+void xreserve_free(void *data, size_t count, size_t size)
+{
+    if (count * size < MAPPED_BYTES_MIN)
+        free(data);
+    else if (munmap(data, count * size) != 0)
+        panic("munmap failed");
 }

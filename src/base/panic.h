@@ -45,4 +45,9 @@ void *xcalloc(size_t count, size_t size) __attribute__((malloc, returns_nonnull)
 void *xrealloc(void *data, size_t size) __attribute__((returns_nonnull));
 char *xstrdup(const char *text) __attribute__((malloc, returns_nonnull));
 
+/* xcalloc() of room for a worst case, of which little is ever touched. A large one is address space
+ * beside the allocator, so that it does not count as used_memory. Freed with the same figures. */
+void *xreserve(size_t count, size_t size) __attribute__((malloc, returns_nonnull));
+void xreserve_free(void *data, size_t count, size_t size);
+
 #endif

@@ -263,7 +263,7 @@ static void take_trail(struct reader *r, struct trail *t)
     if (r->failed)
         return;
     t->run_capacity = t->run_count;
-    t->runs = xcalloc(t->run_count + 1, sizeof(*t->runs));
+    t->runs = xreserve(t->run_capacity, sizeof(*t->runs));
     for (size_t i = 0; !r->failed && i < t->run_count; i++) {
         t->runs[i].first = reader_le64(r);
         t->runs[i].term = reader_le64(r);

@@ -2,7 +2,6 @@
 
 #include "raft/trail.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/bytes.h"
@@ -11,12 +10,12 @@
 void trail_open(struct trail *t, size_t run_capacity)
 {
     *t = (struct trail){.run_capacity = run_capacity};
-    t->runs = xcalloc(run_capacity, sizeof(*t->runs));
+    t->runs = xreserve(run_capacity, sizeof(*t->runs));
 }
 
 void trail_close(struct trail *t)
 {
-    free(t->runs);
+    xreserve_free(t->runs, t->run_capacity, sizeof(*t->runs));
     *t = (struct trail){0};
 }
 
