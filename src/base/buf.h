@@ -26,6 +26,17 @@ static inline void buf_reset(struct buf *b)
     b->size = 0;
 }
 
+#define BUF_RECYCLED_MAX ((size_t)1 << 20)
+
+/* Empty, for a buffer that outlives requests: it keeps no memory that only a rare one needs. */
+static inline void buf_recycle(struct buf *b)
+{
+    if (b->capacity > BUF_RECYCLED_MAX)
+        buf_clear(b);
+    else
+        buf_reset(b);
+}
+
 static inline uint8_t *buf_data(const struct buf *b)
 {
     return b->memory + b->start;

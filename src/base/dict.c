@@ -54,12 +54,21 @@ struct dict_node *dict_find(const struct dict *d, struct bytes name)
     return node;
 }
 
+void dict_shrink(struct dict *d)
+{
+    size_t size = d->size;
+    while (size > DICT_SIZE_MIN && d->count < size / 8)
+        size /= 2;
+    if (size != d->size)
+        resize(d, size);
+}
+
 void dict_add(struct dict *d, struct dict_node *node)
 {
     if (d->count >= d->size)
         resize(d, MAX(DICT_SIZE_MIN, 2 * d->size));
-    else if (d->size > DICT_SIZE_MIN && d->count < d->size / 8)
-        resize(d, d->size / 2);
+    else
+        dict_shrink(d);
     node->hash = siphash(d->key, d->name(node));
     struct dict_node **slot = slot_of(d, node->hash);
     node->next = *slot;

@@ -1,6 +1,6 @@
 /* dict.h -- byte strings to whatever has one: a hash table of nodes that live in their owners.
  *
- *   slots[hash % size] -> node -> node        it doubles when nodes outnumber slots, halves with
+ *   slots[hash % size] -> node -> node        it doubles when nodes outnumber slots, shrinks with
  *                                             the next one added when they are less than an eighth
  *
  * The hash is keyed by a secret of the process: a client cannot make its names collide. Order is by
@@ -31,6 +31,8 @@ struct dict_node *dict_find(const struct dict *d, struct bytes name); /* or NULL
 /* Its name is not there yet. */
 void dict_add(struct dict *d, struct dict_node *node);
 void dict_remove(struct dict *d, struct dict_node *node);
+/* As dict_add() does: for one that is walked often, and may see no addition after many removals. */
+void dict_shrink(struct dict *d);
 
 /* All of them: first(d), next(d, node) ... NULL. The one in hand may be removed when its next was
  * asked for; nothing may be added meanwhile. */

@@ -626,6 +626,7 @@ void cache_turn(struct cache *c)
     give_buckets_back(c);
     cache_trim_windows(c);
     cache_look_at_cut(c);
+    buf_recycle(&c->loaded);
 }
 
 bool cache_has_slices(const struct cache *c)

@@ -9,7 +9,6 @@
 #include "base/encode.h"
 
 #define SAVEPOINT_ROW ((size_t)128)       /* what a row takes beside its keys and values, about */
-#define UNDO_KEPT_BYTES ((size_t)1 << 20) /* memory that savepoints leave to the next */
 
 enum { UNDO_ABSENT, UNDO_VALUE, UNDO_RANGE };
 
@@ -124,10 +123,8 @@ static struct savepoint *leave_savepoint(struct cache *c)
     c->savepoint_epoch = outer == NULL ? 0 : outer->epoch;
     if (outer == NULL && c->has_tentative_ranges)
         settle_ranges(c);
-    if (outer == NULL && c->undo.capacity > UNDO_KEPT_BYTES)
-        buf_clear(&c->undo);
-    else if (outer == NULL)
-        buf_reset(&c->undo);
+    if (outer == NULL)
+        buf_recycle(&c->undo);
     return outer;
 }
 

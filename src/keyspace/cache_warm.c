@@ -71,7 +71,8 @@ void cache_warm_take(struct cache *c, const struct warm_slice *slice)
         const struct bytes key = reader_sized(&rest);
         take_in(c, key, reader_sized(&rest));
     }
-    buf_set(&c->warm_from, buf_bytes(&slice->next));
+    buf_recycle(&c->warm_from);
+    buf_append_bytes(&c->warm_from, buf_bytes(&slice->next));
     if (slice->next.size == 0)
         c->warmth = WARM;
     else if (c->bytes > WARM_BYTES_MAX(c))

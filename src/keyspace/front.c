@@ -8,7 +8,7 @@ static const char *const beginnings[FRONTS] = {[FRONT_DEADLINES] = "X", [FRONT_S
 
 static void set(struct keyspace *k, enum front which, struct bytes key)
 {
-    buf_reset(&k->fronts[which]);
+    buf_recycle(&k->fronts[which]);
     buf_append_bytes(&k->fronts[which], key);
 }
 
@@ -47,7 +47,7 @@ void fronts_savepoint_end(struct keyspace *k, bool rolls_back)
             set(k, (enum front)i, buf_bytes(saved));
         else if (outer != NULL && outer->size == 0)
             buf_append_bytes(outer, buf_bytes(saved));
-        buf_reset(saved);
+        buf_recycle(saved);
     }
 }
 

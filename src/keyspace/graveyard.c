@@ -281,7 +281,7 @@ static enum progress purge_deadlines(struct keyspace *k, size_t limit, size_t *s
 static void let_go(struct graves *all)
 {
     all->in_hand = (struct grave){0};
-    buf_reset(&all->place);
+    buf_recycle(&all->place);
 }
 
 /* false: it stays in hand. */
@@ -379,7 +379,7 @@ void graveyard_survey_end(struct keyspace *k, struct grave_survey *s)
     if (s->status != STATUS_OK)
         cache_read_failed(&s->error);
     buf_consume(&all->stored, s->done * sizeof(struct grave));
-    buf_reset(&all->stored_place);
+    buf_recycle(&all->stored_place);
     buf_append_bytes(&all->stored_place, buf_bytes(&s->place));
     buf_append_bytes(&all->found, buf_bytes(&s->found));
     grave_survey_clear(s);

@@ -9,7 +9,6 @@
 #include "keyspace/object_rows.h"
 
 #define ROW_BYTES 256 /* to the walk a larger row counts as several */
-#define CHANGES_KEPT_BYTES ((size_t)1 << 20) /* memory that savepoints leave to the next */
 
 struct change {
     uint32_t number, slot;
@@ -112,10 +111,7 @@ void key_sizes_settle(struct keyspace *k)
     struct change c;
     for (size_t at = 0; next_change(&k->sizes, &at, &c);)
         count(k, c);
-    if (k->sizes.changes.capacity > CHANGES_KEPT_BYTES)
-        buf_clear(&k->sizes.changes);
-    else
-        buf_reset(&k->sizes.changes);
+    buf_recycle(&k->sizes.changes);
 }
 
 bool keyspace_slot_keys(const struct keyspace *k, uint32_t db, uint32_t first, uint32_t last,

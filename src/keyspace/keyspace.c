@@ -216,13 +216,23 @@ void keyspace_entry_end(struct keyspace *k)
     k->applied = (struct applied){k->entry_index, k->entry_term, k->now};
 }
 
+void keyspace_turn(struct keyspace *k)
+{
+    buf_recycle(&k->key);
+    buf_recycle(&k->item_key);
+    buf_recycle(&k->scratch);
+    if (k->expired.size == 0)
+        buf_recycle(&k->expired);
+    cache_turn(k->cache);
+}
+
 void keyspace_read_begin(struct keyspace *k, uint64_t now_ms)
 {
     CHECK(!k->is_reading);
     k->is_reading = true;
     k->log_clock = k->now_before_read = k->now;
     k->now = MAX(now_ms, k->now);
-    buf_reset(&k->met);
+    buf_recycle(&k->met);
     k->met_count = 0;
     cache_set_read_only(k->cache, true);
 }

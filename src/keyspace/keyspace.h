@@ -117,6 +117,9 @@ void keyspace_count_lookups(struct keyspace *k, bool counts);
 void keyspace_count_lookup(struct keyspace *k, bool is_there);
 struct key_lookups keyspace_lookups(const struct keyspace *k);
 
+/* cache_turn(), and frees what large requests have left. No object may be open. */
+void keyspace_turn(struct keyspace *k);
+
 /* A read runs at now_ms (>= the log clock) and may not change rows until keyspace_read_end(): a put
  * or del in between panics. May stand inside an entry too (a read that rides in a log batch). */
 void keyspace_read_begin(struct keyspace *k, uint64_t now_ms);

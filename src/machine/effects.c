@@ -137,6 +137,6 @@ void effects_tell(struct effects *e, const struct exec *x)
         x->host->tracks(x->host_context, x, NULL);
     e->tracks_more = false;
     buf_clear(&e->tracked);
-    buf_reset(&e->log);
+    buf_recycle(&e->log);
     buf_clear(&e->patches);
 }

@@ -54,7 +54,7 @@ static struct waited *find_key(const struct waiters *w, struct bytes key)
 static struct bytes join_key(struct buf *to, uint32_t db, struct bytes name)
 {
     CHECK(db < DATABASES_MAX);
-    buf_reset(to);
+    buf_recycle(to);
     buf_append_u8(to, (uint8_t)db);
     buf_append_bytes(to, name);
     return buf_bytes(to);

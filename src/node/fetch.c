@@ -215,6 +215,7 @@ static bool read_here(struct shard *s, struct bytes key)
     const enum status status = get(&s->o, kv, key, &s->fetches.value, &slept_us);
     sleeps_note(&s->fetches.sleeps, slept_us);
     take(s, key, &s->fetches.value, status, cache_store_version(s->cache));
+    buf_recycle(&s->fetches.value);
     return status == STATUS_OK;
 }
 

@@ -239,7 +239,7 @@ static void wait_for_expiry(struct shard *s, struct batch *later)
         const struct bytes args[] = {bytes_of(limit, sizeof(limit)), names_that_fit(&s->names)};
         const struct request r = {.kind = REQ_EXPIRE_DUE, .args = args, .arg_count = 2};
         b = propose_add(s, &r, NULL);
-        buf_reset(&s->names);
+        buf_recycle(&s->names);
     }
     CHECK(b != NULL);
     if (b->due == NULL)

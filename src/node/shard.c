@@ -408,7 +408,7 @@ uint64_t shard_turn(struct shard *s)
     flush_turn(s);
     shrink_turn(s);
     warming_turn(s);
-    cache_turn(s->cache);
+    keyspace_turn(s->keyspace);
     if (has_read || s->applied_index != applied_before)
         note_slow_commands(s, s->applied_index != applied_before);
     arena_reset(&s->arena);

@@ -188,6 +188,6 @@ void hot_keys_ran(struct hot_keys *h, const struct hot_cost *cost)
         else if (s->is_on)
             s->is_on = false;
     }
-    buf_reset(&h->names);
+    buf_recycle(&h->names);
     look_who_is_on(h);
 }

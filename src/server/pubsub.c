@@ -273,7 +273,6 @@ static void write_message(struct buf *to, enum resp_protocol p, const struct top
                           const struct message *m)
 {
     const bool by_pattern = t->kind == TOPIC_PATTERN;
-    buf_reset(to);
     resp_push(to, p, by_pattern ? 4 : 3);
     resp_bulk(to, bytes_from_string(message_words[t->kind]));
     if (by_pattern)
@@ -295,6 +294,8 @@ static uint64_t deliver_to(struct server *s, const struct topic *t, const struct
         is_written[version] = true;
         conn_push(c, buf_bytes(bytes));
     }
+    buf_recycle(&s->pubsub.message[0]);
+    buf_recycle(&s->pubsub.message[1]);
     return t->local;
 }
 

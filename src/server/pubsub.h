@@ -118,7 +118,7 @@ void pubsub_add_audience(struct server *s, const struct command *command, struct
 bool pubsub_relay_message(struct server *s, const struct message *m);
 /* Once in a turn, before the shard's: counts that have changed. */
 void pubsub_tell(struct server *s);
-/* Ten times a second: asks again what was lost. */
+/* Ten times a second: asks again what was lost; shrinks the tables. */
 void pubsub_cron(struct server *s);
 
 /* node has now count subscribers of a topic. */

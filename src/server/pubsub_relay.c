@@ -93,6 +93,9 @@ void pubsub_cron(struct server *s)
         if (n->ask_due && shard_relay(s->shard, n->node, bytes_of(&request, 1)))
             *n = (struct pubsub_node){0};
     }
+    for (int kind = 0; kind < TOPIC_KINDS; kind++)
+        dict_shrink(&s->pubsub.topics[kind]);
+    dict_shrink(&s->pubsub.pairs);
 }
 
 /* --- in --------------------------------------------------------------------------------------- */

@@ -205,7 +205,7 @@ void slot_complete(struct slot *slot)
         slot_unlink(head);
         slot_release(head);
     }
-    buf_reset(&c->server->discard);
+    buf_recycle(&c->server->discard);
     conn_note_output(c);
     if (c->slot_count == 0 && c->state == CONN_ALONE)
         c->state = CONN_OPEN;

@@ -307,7 +307,40 @@ def a_node_that_the_system_kills_for_its_memory_comes_back():
         os.rmdir(group)
 
 
+def an_empty_node_reports_little_memory_also_after_large_requests():
+    if is_sanitized():
+        raise Skipped("a sanitizer's own memory would count as the server's")
+    large = b"x" * (10 << 20)
+    with Cluster(1) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+
+        def used_mb():
+            return int(node.call("INFO", "memory").split(b"used_memory:")[1].split()[0]) >> 20
+
+        at_rest = used_mb()
+        assert at_rest < 64, at_rest
+        client, listener = Client(node.address), Client(node.address)
+        listener.call("SUBSCRIBE", "news")
+        for words in [("MULTI",), ("PUBLISH", "news", large), ("EXEC",), ("ZADD", "z", 1, large), ("GET", large),
+                      ("SET", large, "v", "PX", 1), ("HSET", "h", "f", large), ("DEBUG", "RELOAD"), ("HGET", "h", "f"),
+                      ("EVAL", "return redis.call('PUBLISH', 'nobody', ARGV[1])", 0, large), ("DEL", "z", "h")]:
+            client.call(*words)
+        client.send("CLIENT", "REPLY", "SKIP")
+        client.send("ECHO", large)
+        client.call("PING")
+        listener.close()
+
+        def has_given_back():
+            client.call("INCR", "small")
+            client.call("DEBUG", "RELOAD")
+            return used_mb() < at_rest + 9
+
+        wait_for("the memory of the large requests stays", has_given_back)
+
+
 TESTS = [
+    an_empty_node_reports_little_memory_also_after_large_requests,
     the_allocator_tells_what_it_holds,
     a_short_answer_about_large_objects_takes_little_memory,
     much_offered_without_a_majority_takes_bounded_memory_and_time,

@@ -771,6 +771,26 @@ static void prng_rejects_the_lowest_numbers_that_would_bias_it(void **state)
     }
 }
 
+static void a_dict_shrinks_to_what_is_left(void **state)
+{
+    (void)state;
+    enum { LEFT = 5 };
+    static struct word words[10000];
+    struct dict d;
+    dict_init(&d, word_text);
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++) {
+        snprintf(words[i].text, sizeof(words[i].text), "word %zu", i);
+        dict_add(&d, &words[i].node);
+    }
+    for (size_t i = LEFT; i < ARRAY_COUNT(words); i++)
+        dict_remove(&d, &words[i].node);
+    dict_shrink(&d);
+    assert_in_range(d.size, LEFT, 8 * LEFT);
+    for (size_t i = 0; i < LEFT; i++)
+        assert_ptr_equal(dict_find(&d, bytes_from_string(words[i].text)), &words[i].node);
+    dict_clear(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -803,6 +823,7 @@ int main(void)
         cmocka_unit_test(a_queue_keeps_order_and_lets_go_from_amid),
         cmocka_unit_test(the_boot_clock_does_not_go_back),
         cmocka_unit_test(prng_rejects_the_lowest_numbers_that_would_bias_it),
+        cmocka_unit_test(a_dict_shrinks_to_what_is_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
