@@ -186,7 +186,7 @@ void conn_forget_listening(struct conn *c)
     pubsub_forget(c);
     tracking_off(c);
     if (c->is_monitor)
-        c->server->monitor_count--;
+        queue_remove(&c->monitor_node);
     c->is_monitor = false;
 }
 

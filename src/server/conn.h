@@ -90,6 +90,7 @@ struct conn {
     struct queue_node out_node;   /* those with something to send */
     struct queue_node line_node;  /* those that wait for room (lines.h), */
     struct queue *line;           /* in this one; NULL: in none */
+    struct queue_node monitor_node; /* while is_monitor */
     struct queue_node intake_node; /* those with much unparsed (intake.h) */
     size_t intake_bytes;          /* as counted there */
     size_t unsent_bytes;          /* out's memory and parked_bytes, as counted in outlet.h */

@@ -704,7 +704,7 @@ enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
         outcome = dispatch_plain(&in);
     if (outcome == DISPATCH_TAKEN)
         tracking_dispatched(c, in.info->name);
-    if (outcome == DISPATCH_TAKEN && s->monitor_count > 0 && c->state != CONN_CLOSED)
+    if (outcome == DISPATCH_TAKEN && !queue_is_empty(&s->monitors) && c->state != CONN_CLOSED)
         show(&in);
     return outcome;
 }

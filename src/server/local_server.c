@@ -201,19 +201,20 @@ void local_monitor(struct server *s, struct conn *c, struct exec *x)
     if (local_refuse_in_exec(x))
         return;
     if (!c->is_monitor)
-        s->monitor_count++;
+        queue_push_back(&s->monitors, &c->monitor_node);
     c->is_monitor = true;
     reply_ok(x);
 }
 
 static void append_shown(struct buf *to, struct bytes b)
 {
+    static const char digits[] = "0123456789abcdef";
     buf_append_u8(to, '"');
     for (size_t i = 0; i < b.size; i++) {
         const uint8_t c = bytes_data(b)[i];
         switch (c) {
         case '\\':
-        case '"': buf_printf(to, "\\%c", c); break;
+        case '"': buf_append(to, (const uint8_t[]){'\\', c}, 2); break;
         case '\n': buf_append_string(to, "\\n"); break;
         case '\r': buf_append_string(to, "\\r"); break;
         case '\t': buf_append_string(to, "\\t"); break;
@@ -223,7 +224,7 @@ static void append_shown(struct buf *to, struct bytes b)
             if (c >= ' ' && c <= '~')
                 buf_append_u8(to, c);
             else
-                buf_printf(to, "\\x%02x", c);
+                buf_append(to, (const char[]){'\\', 'x', digits[c >> 4], digits[c & 15]}, 4);
         }
     }
     buf_append_u8(to, '"');
@@ -242,12 +243,9 @@ void monitor_line(const struct server *s, struct buf *to, const struct monitored
 
 void monitor_send(struct server *s, struct bytes lines)
 {
-    struct queue_node *node = queue_first(&s->conns);
-    for (; node != NULL; node = queue_next(&s->conns, node)) {
-        struct conn *other = container_of(node, struct conn, node);
-        if (other->is_monitor && other->state != CONN_CLOSED)
-            conn_push(other, lines);
-    }
+    struct queue_node *node = queue_first(&s->monitors);
+    for (; node != NULL; node = queue_next(&s->monitors, node))
+        conn_push(container_of(node, struct conn, monitor_node), lines);
 }
 
 /* --- MODULE ----------------------------------------------------------------------------------- */

@@ -48,7 +48,7 @@ void script_trail_note(struct server *s, const struct exec *x)
     call->info = commands_info_of(s->commands, x->command);
     call->errors = x->reply.errors;
     memcpy(call->error_code, x->reply.error_code, sizeof(call->error_code));
-    if (s->monitor_count == 0 || x->command->flags & (CMD_SKIP_MONITOR | CMD_ADMIN))
+    if (queue_is_empty(&s->monitors) || x->command->flags & (CMD_SKIP_MONITOR | CMD_ADMIN))
         return;
     const struct bytes *args = call->info->has_secret
                                    ? secrets_shown(&s->arena, x->args, x->arg_count) : x->args;

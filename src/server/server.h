@@ -172,7 +172,7 @@ struct server {
     uint32_t part_errors;        /* the error replies before it, */
     size_t part_from;            /* and where its reply begins */
     struct script_trail script_trail;
-    uint32_t monitor_count;
+    struct queue monitors; /* struct conn */
     struct complaints tls_strangers; /* on the port without TLS */
 
     enum pause pause;

@@ -111,6 +111,26 @@ static void the_memory_of_a_large_reply_is_freed_by_a_worker(void **state)
     }
 }
 
+static void each_monitor_gets_a_line_once_until_it_leaves(void **state)
+{
+    struct world *w = *state;
+    int monitors[3];
+    fake.is_current = true;
+    for (size_t i = 0; i < ARRAY_COUNT(monitors); i++) {
+        connect_one(w->server, &monitors[i]);
+        ask(w, monitors[i], "MONITOR\r\nMONITOR\r\n");
+    }
+    close(monitors[0]);
+    ask(w, monitors[1], "RESET\r\n");
+    assert_non_null(strstr(sent(monitors[1]), "+RESET\r\n"));
+    assert_non_null(strstr(sent(monitors[2]), "+OK\r\n"));
+    ask(w, w->client, "*2\r\n$3\r\nGET\r\n$4\r\n\"\\\x01\xfe\r\n");
+    assert_string_equal(sent(monitors[1]), "");
+    assert_string_equal(strchr(sent(monitors[2]), '"'), "\"GET\" \"\\\"\\\\\\x01\\xfe\"\r\n");
+    close(monitors[1]);
+    close(monitors[2]);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -118,6 +138,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_write_is_answered_before_the_others_are),
         TEST(a_pipeline_is_answered_by_one_send),
+        TEST(each_monitor_gets_a_line_once_until_it_leaves),
         TEST(what_is_older_leaves_first),
         TEST(the_memory_of_a_large_reply_is_freed_by_a_worker),
         TEST(reads_and_a_node_alone_wait_for_the_end_of_the_turn),
