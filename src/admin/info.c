@@ -25,14 +25,23 @@
 
 #define U(value) ((unsigned long long)(value))
 
+static void field(struct buf *to, const char *name, struct bytes value)
+{
+    buf_append_string(to, name);
+    buf_append_u8(to, ':');
+    buf_append_bytes(to, value);
+    buf_append_string(to, "\r\n");
+}
+
 static void number(struct buf *to, const char *name, uint64_t value)
 {
-    buf_printf(to, "%s:%llu\r\n", name, U(value));
+    char digits[INT64_DIGITS];
+    field(to, name, bytes_from_uint64(value, digits));
 }
 
 static void text(struct buf *to, const char *name, const char *value)
 {
-    buf_printf(to, "%s:%s\r\n", name, value);
+    field(to, name, bytes_from_string(value));
 }
 
 static void ratio(struct buf *to, const char *name, uint64_t value, uint64_t of)
@@ -114,27 +123,17 @@ static void info_server(struct server *s, struct buf *to)
 
 static void info_clients(struct server *s, struct buf *to)
 {
-    uint64_t blocked = 0, input_max = 0, output_max = 0, listening = 0, watching = 0, watched = 0;
-    struct queue_node *node = queue_first(&s->conns);
-    for (; node != NULL; node = queue_next(&s->conns, node)) {
-        const struct conn *c = container_of(node, struct conn, node);
-        blocked += c->is_paused || c->blocked != NULL;
-        input_max = MAX(input_max, c->in.size);
-        output_max = MAX(output_max, c->out.size + c->parked_bytes);
-        listening += pubsub_is_subscriber(c);
-        watching += c->session.watch_count > 0;
-        watched += c->session.watch_count;
-    }
+    const struct census *all = census_of(s);
     number(to, "connected_clients", s->conn_count);
     number(to, "cluster_connections", 0);
     number(to, "maxclients", (uint64_t)s->config.maxclients);
-    number(to, "client_recent_max_input_buffer", input_max);
-    number(to, "client_recent_max_output_buffer", output_max);
-    number(to, "blocked_clients", blocked);
+    number(to, "client_recent_max_input_buffer", all->input_max);
+    number(to, "client_recent_max_output_buffer", all->output_max);
+    number(to, "blocked_clients", all->blocked);
     number(to, "tracking_clients", s->tracking.clients);
-    number(to, "pubsub_clients", listening);
-    number(to, "watching_clients", watching);
-    number(to, "total_watched_keys", watched);
+    number(to, "pubsub_clients", all->subscribers);
+    number(to, "watching_clients", all->watchers);
+    number(to, "total_watched_keys", all->watched_keys);
     number(to, "clients_in_timeout_table", 0);
 }
 

@@ -70,20 +70,12 @@ static void metrics_server(struct server *s, struct buf *to)
 static void metrics_clients(struct server *s, struct buf *to)
 {
     const struct stats *stats = &s->stats;
-    uint64_t blocked = 0, listening = 0, watching = 0, watched = 0;
-    struct queue_node *node = queue_first(&s->conns);
-    for (; node != NULL; node = queue_next(&s->conns, node)) {
-        const struct conn *c = container_of(node, struct conn, node);
-        blocked += c->is_paused || c->blocked != NULL;
-        listening += pubsub_is_subscriber(c);
-        watching += c->session.watch_count > 0;
-        watched += c->session.watch_count;
-    }
+    const struct census *all = census_of(s);
     gauge(to, "avow_connected_clients", s->conn_count, "Connections of clients.");
-    gauge(to, "avow_blocked_clients", blocked, "Connections that wait in a blocking command.");
-    gauge(to, "avow_pubsub_clients", listening, "Connections that have subscribed.");
-    gauge(to, "avow_watching_clients", watching, "Connections that WATCH keys.");
-    gauge(to, "avow_watched_keys", watched, "Keys that they watch.");
+    gauge(to, "avow_blocked_clients", all->blocked, "Connections that wait in a blocking command.");
+    gauge(to, "avow_pubsub_clients", all->subscribers, "Connections that have subscribed.");
+    gauge(to, "avow_watching_clients", all->watchers, "Connections that WATCH keys.");
+    gauge(to, "avow_watched_keys", all->watched_keys, "Keys that they watch.");
     gauge(to, "avow_tracking_clients", s->tracking.clients, "Connections with CLIENT TRACKING on.");
     gauge(to, "avow_max_clients", (uint64_t)s->config.maxclients, "The setting maxclients.");
     counter(to, "avow_connections_received_total", stats->connections, "Connections accepted.");

@@ -142,14 +142,9 @@ void server_memory(struct server *s, struct memory_figures *memory)
     allocator_figures(memory);
     s->stats.peak_memory = MAX(s->stats.peak_memory, memory->used);
     memory->peak = s->stats.peak_memory;
-    struct queue_node *node = queue_first(&s->conns);
-    for (; node != NULL; node = queue_next(&s->conns, node)) {
-        const struct conn *c = container_of(node, struct conn, node);
-        if (conn_class(c) == CLIENT_REPLICA)
-            memory->replicas += conn_memory(c);
-        else
-            memory->clients += conn_memory(c);
-    }
+    const struct census *census = census_of(s);
+    memory->clients = census->client_bytes;
+    memory->replicas = census->replica_bytes;
 }
 
 void server_data_figures(struct server *s, struct memory_figures *memory)

@@ -16,6 +16,7 @@
 #include "command/settings.h"
 #include "node/consensus.h"
 #include "node/shard.h"
+#include "server/census.h"
 #include "server/client_memory.h"
 #include "server/acl.h"
 #include "server/command_log.h"
@@ -117,6 +118,7 @@ struct server {
     struct queue lines[LINE_COUNT];
     struct intake intake;
     struct client_memory client_memory;
+    struct census census;
     uint64_t unsent_bytes;       /* memory of all connections' replies (outlet.h) */
     struct conn *conns_by_id[CONNS_BY_ID];
     uint64_t conn_count;

@@ -179,6 +179,26 @@ static void replies_from_before_a_reset_are_all_sent(void **state)
     assert_string_equal(received(w) + UNSENT, "+RESET\r\n");
 }
 
+static void few_clients_are_counted_each_time_and_many_from_time_to_time(void **state)
+{
+    struct world *w = *state;
+    int clients[CENSUS_FRESH_CLIENTS];
+    fake.is_current = true;
+    assert_int_equal(census_of(w->server)->subscribers, 0);
+    say_with_long_word(w, "SUBSCRIBE ");
+    assert_int_equal(census_of(w->server)->subscribers, 1);
+    for (size_t i = 0; i < ARRAY_COUNT(clients); i++)
+        connect_one(w->server, &clients[i]);
+    assert_int_equal(census_of(w->server)->client_bytes,
+                     conn_memory(w->conn) + ARRAY_COUNT(clients) * sizeof(struct conn));
+    send_text(w, "RESET\r\n");
+    assert_int_equal(census_of(w->server)->subscribers, 1);
+    w->server->now_us += CENSUS_AGE_MAX_US;
+    assert_int_equal(census_of(w->server)->subscribers, 0);
+    for (size_t i = 0; i < ARRAY_COUNT(clients); i++)
+        close(clients[i]);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -190,6 +210,7 @@ int main(void)
         TEST(replies_are_not_made_beyond_the_limit),
         TEST(a_lower_limit_closes_the_largest_and_no_more),
         TEST(the_node_s_own_connections_stay),
+        TEST(few_clients_are_counted_each_time_and_many_from_time_to_time),
         TEST(a_tiny_limit_locks_nobody_out),
         TEST(little_stays_unsent_to_a_client_without_the_password),
         TEST(replies_from_before_a_reset_are_all_sent),
