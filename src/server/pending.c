@@ -11,6 +11,7 @@
 #define LOOK_US 10000       /* between two looks at what wakes nobody */
 #define WAIT_ASK_US_MIN 100 /* WAIT asks again after that, */
 #define WAIT_ASK_SHARE 4    /* and this part of the time that it has waited */
+#define WAIT_STUCK_US 50000 /* who has waited so long waits for a member that is down */
 
 static void pending_free(struct pending *p)
 {
@@ -277,36 +278,55 @@ void pending_unblock(struct pending *p, bool with_error)
     end_exec(p, &x);
 }
 
-/* WAITs stand in the order of their indexes. Of those for one index only the first asks. */
+/* WAITs stand in the order of their indexes. Those for one index share their questions. */
 struct wait_group {
-    uint64_t index, holding;
-    bool has_asker;
+    uint64_t index, holding, asked_us;
+    bool has_asker; /* one that asks often */
+    uint64_t stuck_wanted; /* the least that a stuck one before it wants; UINT64_MAX: none is */
 };
+
+/* One that wants as many members as a stuck one of an earlier index cannot end before that. It only
+ * needs their number for a timeout: it asks ever more seldom, and once just before. */
+static uint64_t next_question_us(const struct pending *p, bool is_behind_stuck)
+{
+    if (p->asked_us < p->begun_us)
+        return 0;
+    const uint64_t waited_us = p->asked_us - p->begun_us;
+    const uint64_t soon_us =
+        p->asked_us + MIN(WAIT_ASK_US_MIN + waited_us / WAIT_ASK_SHARE, LOOK_US);
+    if (!is_behind_stuck)
+        return soon_us;
+    const uint64_t last_us = p->deadline_us - MIN(p->deadline_us, LOOK_US);
+    return MAX(soon_us, MIN(p->asked_us + LOOK_US + waited_us, last_us));
+}
 
 /* Returns when it is due again. */
 static uint64_t turn_wait(struct pending *p, struct wait_group *group)
 {
     struct server *s = p->server;
     if (group->index != p->index)
-        *group = (struct wait_group){.index = p->index};
+        *group = (struct wait_group){.index = p->index, .stuck_wanted = group->stuck_wanted};
     group->holding = p->holding = MAX(p->holding, group->holding);
+    group->asked_us = p->asked_us = MAX(p->asked_us, group->asked_us);
     if (holding_now(p) >= p->wanted || s->now_us >= p->deadline_us) {
         end_wait(p);
         return UINT64_MAX;
     }
+    const bool is_behind_stuck = p->wanted >= group->stuck_wanted;
+    if (s->now_us >= p->begun_us + WAIT_STUCK_US)
+        group->stuck_wanted = MIN(group->stuck_wanted, p->wanted);
     const bool is_asked_for = group->has_asker || p->asked;
-    group->has_asker = true;
+    group->has_asker |= !is_behind_stuck;
     if (is_asked_for)
         return p->deadline_us;
-    if (s->now_us >= p->ask_again_us) {
-        const uint64_t pause_us = WAIT_ASK_US_MIN + (s->now_us - p->begun_us) / WAIT_ASK_SHARE;
-        p->ask_again_us = s->now_us + MIN(pause_us, LOOK_US);
+    if (s->now_us >= next_question_us(p, is_behind_stuck)) {
+        group->asked_us = p->asked_us = s->now_us;
         p->admin = xcalloc(1, sizeof(*p->admin));
         p->admin->node = p->index;
         if (pending_admin(p, ADMIN_HOLDING))
             return p->deadline_us; /* its answer wakes the loop */
     }
-    return MIN(p->deadline_us, p->ask_again_us);
+    return MIN(p->deadline_us, next_question_us(p, is_behind_stuck));
 }
 
 static void end_client(struct pending *p, uint8_t answer)
@@ -378,7 +398,7 @@ static void turn_one(struct pending *p)
 uint64_t pending_turn(struct server *s)
 {
     uint64_t due_us = UINT64_MAX;
-    struct wait_group group = {0};
+    struct wait_group group = {.stuck_wanted = UINT64_MAX};
     struct queue_node *node = queue_first(&s->pendings), *next;
     for (; node != NULL; node = next) {
         next = queue_next(&s->pendings, node); /* a reply may end p, but begins no other */

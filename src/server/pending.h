@@ -39,7 +39,7 @@ struct pending {
     void (*call)(struct server *s, void *context); /* PENDING_CALL */
     void *context;
     uint64_t deadline_us;  /* PENDING_WAIT, _CLIENT; UINT64_MAX = none */
-    uint64_t begun_us, ask_again_us;
+    uint64_t begun_us, asked_us; /* PENDING_WAIT: the last question about its index */
     uint64_t index, wanted, holding; /* PENDING_CLIENT: index is the token of what was asked */
     uint8_t answer;        /* PENDING_CLIENT: enum client_answer */
     bool asked;            /* an admin request for it is under way */

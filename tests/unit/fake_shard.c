@@ -211,6 +211,7 @@ bool shard_admin(struct shard *s, struct admin *admin)
 {
     (void)s;
     (void)admin;
+    fake.admin_count++;
     return false;
 }
 

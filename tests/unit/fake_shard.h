@@ -31,6 +31,7 @@ struct fake_shard {
     bool has_peers, takes_relays; /* for shard_relay(): */
     struct buf relayed;     /* all that was given to it */
     uint64_t relayed_to;
+    unsigned admin_count;   /* calls of shard_admin(), which refuses them */
     unsigned jobs;          /* that workers were given */
     struct keyspace *keyspace; /* a real one, in memory: for WATCH */
 };

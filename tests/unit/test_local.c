@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "conn_world.h"
+#include "server/pending.h"
 
 static void what_clients_ask_and_test_by_is_there(void **state)
 {
@@ -232,6 +233,54 @@ static void a_client_of_a_cluster_is_told_of_one_shard(void **state)
                                      "*1\r\n*2\r\n:15495\r\n*2\r\n$9\r\nkey-count\r\n:2\r\n*0\r\n");
 }
 
+static int begin_wait(struct world *w, const char *text)
+{
+    int client;
+    connect_one(w->server, &client);
+    assert_int_equal(write(client, text, strlen(text)), strlen(text));
+    turn(w);
+    return client;
+}
+
+static unsigned questions_within(struct world *w, unsigned ms)
+{
+    const unsigned before = fake.admin_count;
+    for (unsigned i = 0; i < ms; i++) {
+        w->server->now_us += 1000;
+        pending_turn(w->server);
+    }
+    return fake.admin_count - before;
+}
+
+static void waits_behind_a_stuck_one_seldom_ask(void **state)
+{
+    enum { INDEXES = 50 };
+    struct world *w = *state;
+    int clients[2 * INDEXES];
+    fake.is_current = true;
+    const int stuck = begin_wait(w, "WAIT 4 0\r\n");
+    questions_within(w, 100);
+    for (int i = 0; i < 2 * INDEXES; i++) {
+        w->server->status.applied_index += i % 2 == 0;
+        clients[i] = begin_wait(w, "WAIT 4 1000\r\n");
+    }
+    assert_in_range(questions_within(w, 700), 70 + INDEXES, 70 + 8 * INDEXES);
+    assert_int_equal(questions_within(w, 100), 10);
+
+    w->server->status.applied_index++;
+    const int modest = begin_wait(w, "WAIT 3 100\r\n"); /* it may end at any time */
+    assert_in_range(questions_within(w, 100), 20, 40);
+
+    close(stuck); /* the next takes its place */
+    turn(w);
+    assert_int_equal(questions_within(w, 80), 8);
+    assert_in_range(questions_within(w, 20), INDEXES, INDEXES + 2); /* before their timeouts */
+    assert_true(queue_is_empty(&w->server->pendings));
+    close(modest);
+    for (int i = 0; i < 2 * INDEXES; i++)
+        close(clients[i]);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -243,6 +292,7 @@ int main(void)
         TEST(commands_are_kept_for_what_is_large_in_them),
         TEST(what_a_client_that_leaves_no_traces_asks_is_marked),
         TEST(what_an_import_source_asks_is_marked_from_its_level_on),
+        TEST(waits_behind_a_stuck_one_seldom_ask),
         TEST(clients_are_told_of_the_zone),
         TEST(a_client_of_a_cluster_is_told_of_one_shard),
         TEST(the_busiest_keys_are_told_until_they_are_forgotten),
