@@ -18,7 +18,7 @@ struct census {
     uint64_t blocked, subscribers, watchers, watched_keys;
     uint64_t input_max, output_max;       /* bytes of one connection */
     uint64_t client_bytes, replica_bytes; /* conn_memory() */
-    uint64_t good_until_us;
+    uint64_t good_until_us;               /* 0: among few clients */
 };
 
 const struct census *census_of(struct server *s);

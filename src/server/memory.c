@@ -99,7 +99,7 @@ static uint64_t allocator_figure(const char *name, uint64_t unknown)
 #endif
 
 /* What was asked for, the pages it lies in, and what the allocator holds of the system. */
-static void allocator_figures(struct memory_figures *memory)
+static void allocator_figures(struct process_memory *memory)
 {
 #ifdef HAVE_JEMALLOC
     uint64_t epoch = 1;
@@ -137,12 +137,20 @@ uint64_t server_memory_needed(struct server *s)
 
 void server_memory(struct server *s, struct memory_figures *memory)
 {
+    const struct census *census = census_of(s);
+    struct process_memory *process = &s->process_memory;
+    if (census->good_until_us == 0 || process->good_until_us != census->good_until_us) {
+        process->resident = resident_bytes();
+        allocator_figures(process);
+        process->good_until_us = census->good_until_us;
+    }
     server_data_figures(s, memory);
-    memory->resident = resident_bytes();
-    allocator_figures(memory);
+    memory->used = process->used;
+    memory->resident = process->resident;
+    memory->active = process->active;
+    memory->held = process->held;
     s->stats.peak_memory = MAX(s->stats.peak_memory, memory->used);
     memory->peak = s->stats.peak_memory;
-    const struct census *census = census_of(s);
     memory->clients = census->client_bytes;
     memory->replicas = census->replica_bytes;
 }

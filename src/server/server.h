@@ -119,6 +119,9 @@ struct server {
     struct intake intake;
     struct client_memory client_memory;
     struct census census;
+    struct process_memory { /* memory.c: as in struct memory_figures, and as old as the census */
+        uint64_t used, resident, active, held, good_until_us;
+    } process_memory;
     uint64_t unsent_bytes;       /* memory of all connections' replies (outlet.h) */
     struct conn *conns_by_id[CONNS_BY_ID];
     uint64_t conn_count;
