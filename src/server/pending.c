@@ -210,6 +210,7 @@ void pending_admin_done(struct server *s, struct admin *admin)
     CHECK(p->admin == admin);
     CHECK(p->asked);
     p->asked = false;
+    p->was_refused = !admin->ok;
     p->admin = NULL;
     if (admin->op == ADMIN_STATUS && admin->ok)
         s->consensus = *admin->status;
@@ -294,7 +295,7 @@ static uint64_t next_question_us(const struct pending *p, bool is_behind_stuck)
     const uint64_t waited_us = p->asked_us - p->begun_us;
     const uint64_t soon_us =
         p->asked_us + MIN(WAIT_ASK_US_MIN + waited_us / WAIT_ASK_SHARE, LOOK_US);
-    if (!is_behind_stuck)
+    if (!is_behind_stuck || p->was_refused)
         return soon_us;
     const uint64_t last_us = p->deadline_us - MIN(p->deadline_us, LOOK_US);
     return MAX(soon_us, MIN(p->asked_us + LOOK_US + waited_us, last_us));

@@ -43,6 +43,7 @@ struct pending {
     uint64_t index, wanted, holding; /* PENDING_CLIENT: index is the token of what was asked */
     uint8_t answer;        /* PENDING_CLIENT: enum client_answer */
     bool asked;            /* an admin request for it is under way */
+    bool was_refused;      /* its last one was */
     struct admin *admin;
     struct log_describe describe;
     struct buf *lines;     /* PENDING_DESCRIBE, _MOVE */

@@ -150,7 +150,22 @@ def waits_for_one_entry_end_each_by_its_own_terms() -> None:
         assert brief.call("WAIT", 2, 500) == 1, "what holds of an earlier entry was taken for this one"
 
 
+def waits_behind_a_stuck_one_tell_all_members_that_have_their_write() -> None:
+    with Cluster(5, namespaces=False) as cluster:
+        cluster.form()
+        node, absent, *_ = cluster.followers()
+        absent.kill()
+        clients = [Client(node.address) for _ in range(200)]
+        for number, client in enumerate(clients):
+            client.call("SET", "k", number)
+            client.send("WAIT", 4, 2000 * (number % 2))
+        assert {client.receive() for client in clients[1::2]} == {3}
+        absent.start()
+        assert {client.receive() for client in clients[::2]} == {4}
+
+
 TESTS = [
+    waits_behind_a_stuck_one_tell_all_members_that_have_their_write,
     random_pipelines_are_answered_as_by_redis,
     messages_between_writes_keep_their_order_on_all_nodes,
     the_writes_of_a_client_that_dies_are_announced,
