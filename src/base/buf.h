@@ -53,6 +53,12 @@ static inline size_t buf_room(const struct buf *b)
     return b->capacity - b->start - b->size;
 }
 
+/* Its memory, about, without the pages that doubling has added and nobody has touched. */
+static inline size_t buf_footprint(const struct buf *b)
+{
+    return MIN(b->capacity, MAX(b->start + b->size, (size_t)16 << 10));
+}
+
 void buf_make_room(struct buf *b, size_t size); /* the rare half of buf_reserve() */
 
 /* Room for size more bytes behind the last one; buf_commit() then makes the written ones count. */

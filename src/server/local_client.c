@@ -165,7 +165,7 @@ void client_describe(const struct conn *c, struct buf *to)
                c->in.capacity - MIN(c->in.capacity, c->in.size));
     const size_t own = MIN(c->out.size, OUT_BLOCK), beyond = c->out.size - own + c->parked_bytes;
     buf_printf(to, "multi-mem=%zu rbs=%zu rbp=%zu obl=%zu oll=%zu omem=%zu tot-mem=%zu ",
-               session->queue.capacity, MIN(c->out.capacity, OUT_BLOCK),
+               buf_footprint(&session->queue), MIN(c->out.capacity, OUT_BLOCK),
                MIN(c->out.capacity, OUT_BLOCK), own, (beyond + OUT_BLOCK - 1) / OUT_BLOCK, beyond,
                conn_memory(c));
     const struct acl_user *user = conn_user(c);

@@ -44,7 +44,7 @@ static size_t name_bytes(const char *name)
 size_t session_memory(const struct session *s)
 {
     return name_bytes(s->name) + name_bytes(s->library_name) + name_bytes(s->library_version) +
-           s->queue.capacity + s->secrets.capacity + s->queue_capacity * sizeof(*s->ends) +
+           buf_footprint(&s->queue) + s->secrets.capacity + s->queue_capacity * sizeof(*s->ends) +
            s->watch_capacity * sizeof(*s->watches) + s->watched_bytes;
 }
 

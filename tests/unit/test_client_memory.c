@@ -73,6 +73,19 @@ static void a_client_is_closed_in_the_turn_that_takes_it_over_the_limit(void **s
     assert_int_equal(w->server->stats.evicted_clients, 1);
 }
 
+static void room_that_a_buffer_has_to_spare_does_not_count(void **state)
+{
+    enum { COMMANDS = 9 };
+    struct world *w = *state;
+    fake.is_current = true;
+    set_limit(w, (int64_t)(COMMANDS + 1) * WORD_BYTES);
+    send_text(w, "MULTI\r\n");
+    for (int i = 0; i < COMMANDS; i++)
+        say_with_long_word(w, "SET a ");
+    assert_int_equal(w->server->conn_count, 1);
+    assert_true(w->conn->session.queue.capacity > w->server->client_memory.limit);
+}
+
 static void replies_behind_an_unanswered_request_count(void **state)
 {
     struct world *w = *state;
@@ -206,6 +219,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(all_that_a_client_leaves_here_counts_until_it_is_gone),
         TEST(a_client_is_closed_in_the_turn_that_takes_it_over_the_limit),
+        TEST(room_that_a_buffer_has_to_spare_does_not_count),
         TEST(replies_behind_an_unanswered_request_count),
         TEST(replies_are_not_made_beyond_the_limit),
         TEST(a_lower_limit_closes_the_largest_and_no_more),
