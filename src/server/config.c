@@ -171,13 +171,21 @@ static int64_t choice_position(const struct config_row *row, const char *text)
     panic("setting %s: %s", row->name, text);
 }
 
+/* A percentage is negative. */
+static int64_t number_of(const char *canonical)
+{
+    char *end;
+    const int64_t number = strtoll(canonical, &end, 10);
+    return *end == '%' ? -number : number;
+}
+
 static void assign_field(struct config *c, const struct config_row *row, const char *text)
 {
     void *field = (char *)c + row->field;
     switch ((enum config_kind)row->kind) {
     case CONFIG_BOOL: *(bool *)field = strcmp(text, "yes") == 0; break;
     case CONFIG_INT:
-    case CONFIG_MEMORY: *(int64_t *)field = strtoll(text, NULL, 10); break;
+    case CONFIG_MEMORY: *(int64_t *)field = number_of(text); break;
     case CONFIG_ENUM: *(int64_t *)field = choice_position(row, text); break;
     case CONFIG_STRING: *(const char **)field = text; break;
     case CONFIG_SPECIAL: row->assign(c, text); break;

@@ -153,6 +153,18 @@ static void the_node_s_own_connections_stay(void **state)
     assert_int_equal(w->server->conn_count, 0);
 }
 
+static void a_percentage_is_one_of_maxmemory(void **state)
+{
+    struct world *w = *state;
+    fake.is_current = true;
+    send_text(w, "CONFIG SET maxmemory-clients 5%\r\n");
+    assert_string_equal(received(w), "+OK\r\n");
+    assert_int_equal(client_memory_max(w->conn), SIZE_MAX);
+    w->server->defaults.maxmemory = 200000000;
+    turn(w);
+    assert_int_equal(client_memory_max(w->conn), 10000000);
+}
+
 static void a_tiny_limit_locks_nobody_out(void **state)
 {
     struct world *w = *state;
@@ -225,6 +237,7 @@ int main(void)
         TEST(a_lower_limit_closes_the_largest_and_no_more),
         TEST(the_node_s_own_connections_stay),
         TEST(few_clients_are_counted_each_time_and_many_from_time_to_time),
+        TEST(a_percentage_is_one_of_maxmemory),
         TEST(a_tiny_limit_locks_nobody_out),
         TEST(little_stays_unsent_to_a_client_without_the_password),
         TEST(replies_from_before_a_reset_are_all_sent),
