@@ -36,19 +36,45 @@ static void note_slow(const struct conn *c, const struct command_info *info, uin
     slowlog_add(&s->command_logs[COMMAND_LOG_SLOW], &event, (uint64_t)s->config.slowlog_max_len);
 }
 
+static void count_errors(struct stats *stats, const struct reply *reply, uint32_t count)
+{
+    const char *code =
+        reply->is_scripts_code ? stats_script_code(stats, reply->error_code) : reply->error_code;
+    stats_count_errors(stats, code, count);
+}
+
+static bool reply_is_error(struct slot *slot)
+{
+    const struct buf *out = slot_out(slot);
+    return slot->reply_from < out->size && buf_data(out)[slot->reply_from] == '-';
+}
+
+/* false: it was no call. Redis refuses for maxmemory before it calls; here only apply can. */
+static bool account_errors(struct slot *slot, const struct reply *reply)
+{
+    struct command_info *info = slot->info;
+    const bool is_exec = info->op == OP_EXEC;
+    if (is_exec && !reply_is_error(slot))
+        return true; /* they are those of its commands */
+    if (slot->kind == SLOT_WATCH)
+        return true; /* its client is not told */
+    count_errors(&slot->conn->server->stats, reply,
+                 is_exec ? 1 : reply->errors - reply->errors_counted);
+    const bool is_rejected =
+        (info->command->flags & CMD_DENY_OOM) && strcmp(reply->error_code, "OOM") == 0;
+    info->rejected += is_rejected;
+    info->failed += !is_rejected;
+    return !is_rejected;
+}
+
 void dispatch_account(struct slot *slot, const struct reply *reply)
 {
-    struct stats *stats = &slot->conn->server->stats;
+    if (reply->errors > 0 && !account_errors(slot, reply))
+        return;
     const uint64_t ticks = ticks_now() - slot->begun;
-    stats->commands++;
+    slot->conn->server->stats.commands++;
     slot->conn->commands++;
     command_info_called(slot->info, ticks, slot->conn->server->config.latency_tracking);
-    if (reply->errors > 0) {
-        slot->info->failed++;
-        const char *code = reply->is_scripts_code ? stats_script_code(stats, reply->error_code)
-                                                  : reply->error_code;
-        stats_count_errors(stats, code, reply->errors - reply->errors_counted);
-    }
     command_log_note(slot, reply, ticks);
     if (ticks >= slot->conn->server->slow_ticks)
         note_slow(slot->conn, slot->info, ticks, buf_bytes(&slot->words));
@@ -58,7 +84,7 @@ void dispatch_begin_parts(const struct slot *slot)
 {
     struct server *s = slot->conn->server;
     s->part_begun = slot->begun;
-    s->part_errors = 0;
+    s->part_errors = s->part_errors_counted = 0;
     s->part_from = slot->reply_from;
 }
 
@@ -69,11 +95,15 @@ void dispatch_account_part(struct server *s, const struct exec *x)
     uint64_t ticks = now - s->part_begun;
     if (x->is_in_worker) {
         ticks = ticks_of_worker(x->worker_us);
-        s->part_errors = 0;
+        s->part_errors = s->part_errors_counted = 0;
     }
     s->stats.commands++;
     command_info_called(info, ticks, s->config.latency_tracking);
-    info->failed += x->reply.errors > s->part_errors;
+    if (x->reply.errors > s->part_errors) {
+        const uint32_t counted = x->reply.errors_counted - s->part_errors_counted;
+        count_errors(&s->stats, &x->reply, x->reply.errors - s->part_errors - counted);
+        info->failed++;
+    }
     if (ticks >= s->slow_ticks) {
         struct buf words = {0};
         const struct bytes *args =
@@ -86,4 +116,5 @@ void dispatch_account_part(struct server *s, const struct exec *x)
     s->part_from = x->reply.out == NULL ? 0 : x->reply.out->size;
     s->part_begun = now;
     s->part_errors = x->reply.errors;
+    s->part_errors_counted = x->reply.errors_counted;
 }

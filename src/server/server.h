@@ -175,6 +175,7 @@ struct server {
     } busy;
     uint64_t part_begun;         /* ticks: where the running EXEC's next command begins, */
     uint32_t part_errors;        /* the error replies before it, */
+    uint32_t part_errors_counted; /* of these, as in struct reply */
     size_t part_from;            /* and where its reply begins */
     struct script_trail script_trail;
     struct queue monitors; /* struct conn */
