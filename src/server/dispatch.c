@@ -86,8 +86,21 @@ struct slot *dispatch_slot(struct incoming *in)
     return new_slot(in);
 }
 
-enum dispatch dispatch_error(struct incoming *in, struct bytes text)
+static bool ends_transaction(const struct incoming *in)
 {
+    return in->conn->session.in_multi && in->info != NULL && in->info->op == OP_EXEC;
+}
+
+/* Refused before it ran: a transaction that is being queued cannot run any more. A refused EXEC
+ * ends it, since its client goes on as if it had. */
+static enum dispatch refuse(struct incoming *in, struct bytes text)
+{
+    struct session *session = &in->conn->session;
+    if (in->info != NULL)
+        in->info->rejected++;
+    if (ends_transaction(in))
+        session_multi_end(session);
+    session->has_failed = session->in_multi;
     struct slot *slot = dispatch_slot(in);
     struct exec x;
     dispatch_begin_reply(&x, slot, in);
@@ -97,15 +110,17 @@ enum dispatch dispatch_error(struct incoming *in, struct bytes text)
     return DISPATCH_TAKEN;
 }
 
-/* Refused before it ran: a transaction that is being queued cannot run any more. */
+/* The same in Redis's words. */
 static enum dispatch reject(struct incoming *in, struct bytes text)
 {
-    struct session *session = &in->conn->session;
-    if (in->info != NULL)
-        in->info->rejected++;
-    if (session->in_multi)
-        session->has_failed = true;
-    return dispatch_error(in, text);
+    if (!ends_transaction(in))
+        return refuse(in, text);
+    struct buf whole = {0};
+    buf_append_string(&whole, "EXECABORT Transaction discarded because of: ");
+    buf_append_bytes(&whole, bytes_has_prefix(text, BYTES("ERR ")) ? bytes_from(text, 4) : text);
+    const enum dispatch outcome = refuse(in, buf_bytes(&whole));
+    buf_clear(&whole);
+    return outcome;
 }
 
 enum dispatch dispatch_reject(struct incoming *in, const char *text)
@@ -372,6 +387,15 @@ static bool is_judged_later(const struct incoming *in, const struct command *com
                                            (command->flags & not_plain) == 0;
 }
 
+/* For the state of node or cluster, which may be another when the next request is taken. */
+static enum dispatch refuse_for_now(struct incoming *in, const char *text)
+{
+    if (in->info != NULL && in->info->op == OP_WATCH && !in->conn->session.in_multi &&
+        !is_refused_now(in, in->command))
+        return multi_watch_blindly(in);
+    return refuse(in, bytes_from_string(text));
+}
+
 /* By the rules of this moment; apply asks again, by those of the request's place in the log. */
 static bool is_permitted(struct incoming *in, const struct command *command,
                          enum dispatch *outcome)
@@ -385,7 +409,7 @@ static bool is_permitted(struct incoming *in, const struct command *command,
         return false;
     }
     if (judged == JUDGED_UNSURE) {
-        *outcome = dispatch_reject(in, refusal_judge(in->conn->server));
+        *outcome = refuse_for_now(in, refusal_judge(in->conn->server));
         return false;
     }
     if (!is_refused)
@@ -481,7 +505,7 @@ static bool admit(struct incoming *in, enum dispatch *outcome)
     }
     const char *const why_not = state_refusal(s, in->command);
     if (why_not != NULL) {
-        *outcome = dispatch_reject(in, why_not);
+        *outcome = refuse_for_now(in, why_not);
         return false;
     }
     return true;
@@ -599,21 +623,6 @@ static enum dispatch dispatch_plain(struct incoming *in)
     return is_barrier ? dispatch_alone(in, outcome) : outcome;
 }
 
-/* While a script takes long: EXEC ends its transaction with the reason. */
-static enum dispatch refuse_busy(struct incoming *in)
-{
-    const struct server *s = in->conn->server;
-    struct session *session = &in->conn->session;
-    if (in->info->op != OP_EXEC || !session->in_multi)
-        return dispatch_reject(in, busy_text(s));
-    struct buf text = {0};
-    buf_printf(&text, "EXECABORT Transaction discarded because of: %s", busy_text(s));
-    session_multi_end(session);
-    const enum dispatch outcome = dispatch_error(in, buf_bytes(&text));
-    buf_clear(&text);
-    return outcome;
-}
-
 /* To MONITOR. Scripts too, though Redis's flag says no: it shows them by itself. */
 static void show(const struct incoming *in)
 {
@@ -692,7 +701,7 @@ enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
     if (!admit(&in, &outcome))
         return outcome;
     if (s->busy.script != NULL && !(in.command->flags & CMD_ALLOW_BUSY))
-        return refuse_busy(&in);
+        return dispatch_reject(&in, busy_text(s));
     if (pause_holds(c, s->pause == PAUSE_NONE ? 0 : dispatch_flags(&in)))
         return DISPATCH_LATER;
     hide_secrets(&in);

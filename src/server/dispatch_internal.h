@@ -21,7 +21,6 @@ struct slot *dispatch_slot(struct incoming *in);
 /* For a reply that this node makes itself. */
 void dispatch_begin_reply(struct exec *x, struct slot *slot, const struct incoming *in);
 
-enum dispatch dispatch_error(struct incoming *in, struct bytes text);
 
 /* An error that also fails the transaction being queued. */
 enum dispatch dispatch_reject(struct incoming *in, const char *text);
@@ -64,5 +63,7 @@ enum dispatch multi_queue(struct incoming *in);
 
 /* multi.c: a command that changes the session (enum session_op). */
 enum dispatch multi_operation(struct incoming *in);
+/* A WATCH whose keys cannot be read now: OK, and they count as changed. */
+enum dispatch multi_watch_blindly(struct incoming *in);
 
 #endif

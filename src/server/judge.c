@@ -75,6 +75,13 @@ static bool is_harmless(const struct command *command, const struct command_info
            (info->local != NULL && (info->local->at_once || info->local->is_own));
 }
 
+/* Clients send on without waiting for their replies: behind a refused MULTI each command would run
+ * by itself, once the majority is back. */
+static bool frames_transaction(const struct command_info *info)
+{
+    return info->op == OP_MULTI || info->op == OP_DISCARD || info->op == OP_UNWATCH;
+}
+
 enum judged judge_request(struct conn *c, const struct command *command, uint32_t arg_count,
                           bool is_refused)
 {
@@ -91,7 +98,11 @@ enum judged judge_request(struct conn *c, const struct command *command, uint32_
         return judge(c, true); /* nothing asks again when it deletes */
     if ((command->flags & CMD_LOCAL) && info->op == OP_NONE && !is_queued)
         return judge_if_possible(c);
-    return c->server->is_ready && (is_refused || is_stranger) ? judge(c, true) : JUDGED_SURE;
+    if (!c->server->is_ready || !(is_refused || is_stranger))
+        return JUDGED_SURE;
+    const enum judged judged = judge(c, true);
+    const bool has_to_do = judged == JUDGED_UNSURE && !is_refused && frames_transaction(info);
+    return has_to_do ? JUDGED_SURE : judged;
 }
 
 void judge_waiting(struct conn *c, size_t size)

@@ -4,6 +4,7 @@
  *   request                               asks first
  *   data commands that are let through    no: apply judges them at their place in the log
  *   ... of one who was asked no password  plain ones no (ACL_OPEN_USER), others yes
+ *   ... his MULTI, DISCARD and UNWATCH    yes; without a majority they are let through
  *   what would be refused                 yes
  *   logins                                yes; without a majority nobody is let in or turned away
  *   MIGRATE                               yes; without a majority it moves nothing

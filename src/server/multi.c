@@ -48,6 +48,19 @@ enum dispatch multi_queue(struct incoming *in)
     return DISPATCH_TAKEN;
 }
 
+/* A call that fails, and leaves a transaction that is being queued as it is. */
+static enum dispatch fail_call(struct incoming *in, const char *text)
+{
+    struct slot *slot = dispatch_slot(in);
+    struct exec x;
+    dispatch_begin_reply(&x, slot, in);
+    slot_begin(slot);
+    reply_error(&x, text);
+    dispatch_account(slot, &x.reply);
+    slot_complete(slot);
+    return DISPATCH_TAKEN;
+}
+
 /* Ends the transaction with an empty array or, is_nil, without having run it. */
 static enum dispatch exec_nothing(struct incoming *in, bool is_nil)
 {
@@ -81,21 +94,20 @@ static enum dispatch dispatch_exec(struct incoming *in)
 {
     struct session *session = &in->conn->session;
     if (!session->in_multi)
-        return dispatch_error(in, BYTES("ERR EXEC without MULTI"));
+        return fail_call(in, "ERR EXEC without MULTI");
     if (session->has_failed) {
         session_multi_end(session);
-        return dispatch_error(in,
-                              BYTES("EXECABORT Transaction discarded because of previous errors."));
+        return fail_call(in, "EXECABORT Transaction discarded because of previous errors.");
     }
-    if (refusal_lacks_space(in->conn->server, session->flags_any)) {
-        session_multi_end(session);
-        return dispatch_error(in, bytes_from_string(refusal_space_exec(in->conn->server)));
-    }
+    if (refusal_lacks_space(in->conn->server, session->flags_any))
+        return dispatch_reject(in, refusal_space(in->conn->server));
+    if (session->lacks_watch)
+        return exec_nothing(in, true);
     if (session->queue_count == 0 && session->watch_count == 0)
         return exec_nothing(in, false);
     if (refusal_room(in->conn->server) != NULL) {
         session_multi_end(session);
-        return dispatch_error(in, bytes_from_string(refusal_room(in->conn->server)));
+        return dispatch_reject(in, refusal_room(in->conn->server));
     }
     if (postponed_any(in->conn) && (session->flags_any & (CMD_PUBSUB | CMD_TRY_READ)))
         return DISPATCH_LATER;
@@ -125,7 +137,7 @@ static enum dispatch dispatch_exec(struct incoming *in)
 static enum dispatch dispatch_watch(struct incoming *in)
 {
     if (in->conn->session.in_multi)
-        return dispatch_error(in, BYTES("ERR WATCH inside MULTI is not allowed"));
+        return fail_call(in, "ERR WATCH inside MULTI is not allowed");
     const enum dispatch outcome = dispatch_barrier(in);
     if (outcome != DISPATCH_TAKEN)
         return outcome;
@@ -138,20 +150,28 @@ static enum dispatch dispatch_watch(struct incoming *in)
     return dispatch_alone(in, DISPATCH_TAKEN);
 }
 
+/* WATCH does not fail in Redis, so many clients do not look: an error would leave their transaction
+ * unguarded. And those that look would send no UNWATCH. */
+enum dispatch multi_watch_blindly(struct incoming *in)
+{
+    in->conn->session.lacks_watch = true;
+    return dispatch_ok(in, "OK");
+}
+
 enum dispatch multi_operation(struct incoming *in)
 {
     struct session *session = &in->conn->session;
     switch ((enum session_op)in->info->op) {
     case OP_MULTI:
         if (session->in_multi)
-            return dispatch_error(in, BYTES("ERR MULTI calls can not be nested"));
+            return fail_call(in, "ERR MULTI calls can not be nested");
         session_multi_begin(session);
         return dispatch_ok(in, "OK");
     case OP_EXEC:
         return dispatch_exec(in);
     case OP_DISCARD:
         if (!session->in_multi)
-            return dispatch_error(in, BYTES("ERR DISCARD without MULTI"));
+            return fail_call(in, "ERR DISCARD without MULTI");
         session_multi_end(session);
         return dispatch_ok(in, "OK");
     case OP_WATCH:

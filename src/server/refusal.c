@@ -79,7 +79,6 @@ bool refusal_lacks_space(const struct server *s, uint32_t flags)
 #define SPACE_OTHERS                                                                        \
     "MISCONF the disks of the cluster are nearly full, the command was not executed: free " \
     "space there (disk-reserve, INFO raft of each node)"
-#define SPACE_EXEC "EXECABORT Transaction discarded because of: "
 
 static bool is_own_disk(const struct server *s)
 {
@@ -89,9 +88,4 @@ static bool is_own_disk(const struct server *s)
 const char *refusal_space(const struct server *s)
 {
     return is_own_disk(s) ? SPACE_OWN : SPACE_OTHERS;
-}
-
-const char *refusal_space_exec(const struct server *s)
-{
-    return is_own_disk(s) ? SPACE_EXEC SPACE_OWN : SPACE_EXEC SPACE_OTHERS;
 }

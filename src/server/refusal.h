@@ -22,6 +22,5 @@ const char *refusal_room(const struct server *s);
  * while there is a little room. */
 bool refusal_lacks_space(const struct server *s, uint32_t flags);
 const char *refusal_space(const struct server *s);
-const char *refusal_space_exec(const struct server *s); /* as EXEC says it */
 
 #endif

@@ -109,8 +109,8 @@ static void host_reply_begin(void *context, struct reply_slot *shard, struct rep
 }
 
 /* The keys of the slot's request are seen now, between two entries: as a read, since object_open()
- * would delete one that is due, here and on no other node. */
-static void take_stamps(struct slot *slot)
+ * would delete one that is due, here and on no other node. false: they are too many. */
+static bool take_stamps(struct slot *slot)
 {
     struct conn *c = slot->conn;
     struct keyspace *k = shard_keyspace(c->server->shard);
@@ -132,6 +132,17 @@ static void take_stamps(struct slot *slot)
         is_good = session_watch(&c->session, &watch);
     }
     keyspace_look_end(k, has_begun);
+    return is_good;
+}
+
+/* Unconfirmed it is OK as well, as by multi_watch_blindly(). */
+static void finish_watch(struct slot *slot, bool is_confirmed)
+{
+    struct conn *c = slot->conn;
+    CHECK(slot == c->first);
+    const bool is_good = !is_confirmed || take_stamps(slot);
+    c->session.lacks_watch |= !is_confirmed;
+    buf_clear(&c->watching);
     if (slot->is_silent)
         return;
     if (is_good)
@@ -140,8 +151,8 @@ static void take_stamps(struct slot *slot)
         resp_error(&c->out, BYTES("ERR too many watched keys"));
 }
 
-/* Slots whose reply is not the command's: it is in the discard buffer. */
-static void finish_special(struct slot *slot, const struct reply *reply)
+/* Their reply is not the command's: that is in the discard buffer. */
+static void finish_config(struct slot *slot, const struct reply *reply)
 {
     struct conn *c = slot->conn;
     const bool failed = reply->errors > 0;
@@ -150,11 +161,8 @@ static void finish_special(struct slot *slot, const struct reply *reply)
         buf_append_bytes(&c->out, buf_bytes(&c->server->discard));
     if (slot->kind == SLOT_SETTING)
         config_set_finish(slot, !failed);
-    else if (!failed && slot->kind == SLOT_GET_SETTINGS)
-        config_get_finish(slot);
     else if (!failed)
-        take_stamps(slot);
-    buf_clear(&c->watching);
+        config_get_finish(slot);
 }
 
 static void host_reply_end(void *context, struct reply_slot *shard, const struct reply *reply,
@@ -181,8 +189,10 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
     }
     if (!c->session.is_authenticated && command != NULL && acl_is_open(c->server))
         c->session.is_authenticated = true; /* by the state that its read was answered from */
-    if (slot->kind != SLOT_COMMAND)
-        finish_special(slot, reply);
+    if (slot->kind == SLOT_WATCH)
+        finish_watch(slot, reply->errors == 0);
+    else if (slot->kind != SLOT_COMMAND)
+        finish_config(slot, reply);
     dispatch_account(slot, reply);
     /* Within MULTI they are those of the next transaction. */
     if (c->session.secrets.size > 0 && slot->info->op == OP_EXEC && !c->session.in_multi)

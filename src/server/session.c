@@ -185,6 +185,7 @@ bool session_watch(struct session *s, const struct watch *watch)
     const bool is_watched = dict_find(&s->watched, name) != NULL; /* the first look counts */
     if (is_watched || s->watch_count == SESSION_WATCHES_MAX) {
         free(key);
+        s->lacks_watch |= !is_watched;
         return is_watched;
     }
     if (s->watch_count == s->watch_capacity) {
@@ -200,6 +201,7 @@ bool session_watch(struct session *s, const struct watch *watch)
 
 void session_unwatch(struct session *s)
 {
+    s->lacks_watch = false;
     if (s->watch_capacity == 0)
         return;
     struct dict_node *node = dict_first(&s->watched), *next;

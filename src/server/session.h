@@ -49,6 +49,7 @@ struct session {
     struct watch *watches; /* keys lie in watched */
     uint32_t watch_count, watch_capacity;
     size_t watched_bytes;
+    bool lacks_watch;      /* WATCH has named a key that is not among them: EXEC must not run */
     struct dict watched;   /* initialized at the first watch */
 };
 

@@ -1040,13 +1040,45 @@ static void a_watched_key_that_came_and_went_fails_the_exec(void **state)
     assert_int_equal(fake.count, 3);
 }
 
-static void a_watch_that_cannot_be_confirmed_watches_nothing(void **state)
+static void a_watch_that_cannot_be_confirmed_lets_no_transaction_run(void **state)
 {
     struct world *w = *state;
-    send_text(w, "WATCH a\r\n");
+    send_text(w, "WATCH a\r\nMULTI\r\nSET a 1\r\nEXEC\r\n");
     fake_answer(w->server, 0, "-CLUSTERDOWN no leader, not executed\r\n");
-    assert_string_equal(received(w), "-CLUSTERDOWN no leader, not executed\r\n");
+    assert_string_equal(received(w), "+OK\r\n+OK\r\n+QUEUED\r\n*-1\r\n");
+    for (int unwatches = 0; unwatches < 2; unwatches++) {
+        w->server->status.service = SERVICE_LOADING;
+        send_text(w, "WATCH a\r\n");
+        w->server->status.service = SERVICE_FULL;
+        send_text(w, unwatches ? "UNWATCH\r\nMULTI\r\nEXEC\r\n" : "MULTI\r\nEXEC\r\n");
+        assert_string_equal(received(w), unwatches ? "+OK\r\n+OK\r\n+OK\r\n*0\r\n"
+                                                   : "+OK\r\n+OK\r\n*-1\r\n");
+    }
+    assert_int_equal(fake.count, 1);
     assert_int_equal(w->conn->session.watch_count, 0);
+}
+
+static void a_key_too_many_to_be_watched_lets_no_transaction_run(void **state)
+{
+    struct world *w = *state;
+    for (uint32_t i = 0; i < SESSION_WATCHES_MAX; i++)
+        assert_true(session_watch(&w->conn->session, &(struct watch){.key = bytes_of(&i, 4)}));
+    send_text(w, "WATCH a\r\nMULTI\r\nEXEC\r\n");
+    fake_answer(w->server, 0, ":0\r\n");
+    assert_string_equal(received(w), "-ERR too many watched keys\r\n+OK\r\n*-1\r\n");
+}
+
+static void a_transaction_that_nobody_can_judge_is_refused_as_a_whole(void **state)
+{
+    struct world *w = *state;
+    w->server->status.level = FEATURE_LEVEL_MAX;
+    w->conn->session.is_authenticated = false;
+    send_text(w, "MULTI\r\nINCR a\r\nEXEC\r\n");
+    check_call(0, READ, "dbsize ");
+    fake_answer(w->server, 0, "-CLUSTERDOWN\r\n");
+    assert_memory_equal(received(w), "+OK\r\n-CLUSTERDOWN ", 18);
+    assert_int_equal(fake.count, 1);
+    assert_false(w->conn->session.in_multi);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -1170,7 +1202,9 @@ int main(void)
         TEST(replies_that_wait_count_against_the_output_limit),
         TEST(watched_keys_go_with_their_stamps),
         TEST(a_watched_key_that_came_and_went_fails_the_exec),
-        TEST(a_watch_that_cannot_be_confirmed_watches_nothing),
+        TEST(a_watch_that_cannot_be_confirmed_lets_no_transaction_run),
+        TEST(a_key_too_many_to_be_watched_lets_no_transaction_run),
+        TEST(a_transaction_that_nobody_can_judge_is_refused_as_a_whole),
         TEST(the_thread_that_has_the_rows_asks_for_large_pages),
         TEST(a_key_is_watched_once_in_each_database_up_to_the_limit),
     };
