@@ -250,7 +250,7 @@ struct warm_slice {
 bool cache_is_warming(const struct cache *c);
 void cache_warm_next(const struct cache *c, struct warm_slice *slice);
 void warm_slice_read(struct warm_slice *slice, struct kv *store);
-/* Outside of savepoints, and before any cache_reset(). One that is unread or outdated is ignored. */
+/* Outside of savepoints, and before any cache_reset(). An unread or outdated one is ignored. */
 void cache_warm_take(struct cache *c, const struct warm_slice *slice);
 void warm_slice_clear(struct warm_slice *slice);
 /* Starts over, if rows are lacking and the store seems to fit now. */

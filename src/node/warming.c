@@ -8,7 +8,7 @@
 #include "kv/kv.h"
 #include "kv/state_store.h"
 
-#define LOOK_US 5000000 /* also before the first look: who has just started has other things to do */
+#define LOOK_US 5000000 /* also before the first: who has just started has other things to do */
 #define PAUSE_US 1000   /* between slices; and as long as the last one took */
 
 static void work(struct job *job)

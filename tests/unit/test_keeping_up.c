@@ -6,6 +6,7 @@
 
 #include "cold_world.h"
 
+#include "base/mailbox.h"
 #include "keyspace/graveyard.h"
 #include "node/shard_internal.h"
 
@@ -118,7 +119,7 @@ static void begin_with_moved_deadlines(struct sw_world *w)
     sw_settle(w);
 }
 
-/* 100 turns, each when the node asks for it; how many rows they pass in all. */
+/* 100 turns, each when the node asks for it or has mail; how many rows they pass in all. */
 static uint64_t pass_in_slices(struct sw_world *w)
 {
     const uint64_t first = passed(w);
@@ -127,7 +128,8 @@ static uint64_t pass_in_slices(struct sw_world *w)
     for (int turn = 0; turn < 100; turn++) {
         const uint64_t before = passed(w);
         w->now_us += 1000;
-        if (turn == 0 || w->next_due_us <= w->now_us || w->mailed < w->log_count)
+        const bool has_mail = w->mailed < w->log_count || mailbox_count(w->to_shard) > 0;
+        if (turn == 0 || w->next_due_us <= w->now_us || has_mail)
             sw_round(w);
         assert_in_range(passed(w) - before, 0, MOVED / 2);
     }
