@@ -8,7 +8,7 @@
 
 #include "base/encode.h"
 
-#define SAVEPOINT_ROW ((size_t)128)       /* what a row takes beside its keys and values, about */
+#define SAVEPOINT_ROW ((size_t)128) /* what a row takes beside its keys and values, about */
 
 enum { UNDO_ABSENT, UNDO_VALUE, UNDO_RANGE };
 

@@ -42,8 +42,13 @@ static void set_limit(struct world *w, int64_t limit)
 static void all_that_a_client_leaves_here_counts_until_it_is_gone(void **state)
 {
     static const char *const commands[] = {
-        "WATCH ",          "SUBSCRIBE ",      "PSUBSCRIBE ", "SSUBSCRIBE ",
-        "CLIENT SETNAME ", "MULTI\r\nSET a ", "CLIENT TRACKING ON BCAST PREFIX ",
+        "WATCH ",
+        "SUBSCRIBE ",
+        "PSUBSCRIBE ",
+        "SSUBSCRIBE ",
+        "CLIENT SETNAME ",
+        "MULTI\r\nSET a ",
+        "CLIENT TRACKING ON BCAST PREFIX ",
     };
     struct world *w = *state;
     fake.is_current = true;
