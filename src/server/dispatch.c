@@ -455,6 +455,8 @@ static const char *state_refusal(const struct server *s, const struct command *c
 {
     if (s->status.service != SERVICE_FULL && !(c->flags & CMD_LOCAL) && needs_state(c))
         return refusal_service(s);
+    if ((c->flags & CMD_PUBSUB) && refusal_is_for_good(s))
+        return refusal_service(s);
     if (!s->is_ready && needs_state(c))
         return s->shard == NULL
                    ? "LOADING this node belongs to no cluster yet: RAFT ADD it on a member"

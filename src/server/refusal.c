@@ -17,6 +17,11 @@ const char *refusal_service(const struct server *s)
                  "majority has, not executed: use another node (RAFT DOCTOR says what to do)";
 }
 
+bool refusal_is_for_good(const struct server *s)
+{
+    return s->status.service == SERVICE_REMOVED || s->status.service == SERVICE_QUARANTINED;
+}
+
 const char *refusal_absent(struct bytes name)
 {
     static const struct {

@@ -12,6 +12,8 @@ struct server;
 
 /* Why it serves nobody any more. */
 const char *refusal_service(const struct server *s);
+/* The node is removed or quarantined: it will hear of no more writes or messages. */
+bool refusal_is_for_good(const struct server *s);
 /* What an unknown command belongs to, if that is a part of Redis that is not here; else NULL. */
 const char *refusal_absent(struct bytes name);
 /* Why nobody can say who may do what. */

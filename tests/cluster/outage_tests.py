@@ -1,4 +1,4 @@
-"""outage_tests.py -- transactions that begin while a node has no majority, and go on when it is back."""
+"""outage_tests.py -- clients of a node that has no majority for a while, or has left its cluster."""
 from __future__ import annotations
 
 import contextlib
@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from avow import Client, Cluster, Node, ReplyError, encode, fresh_seed
+from block_tests import wait_blocked
 
 OPTIONS = ["--quorum-wait-ms", "2000"]
 
@@ -67,6 +68,24 @@ def a_watch_without_a_majority_still_guards_its_transaction() -> None:
                 client.call("SET", "stock", 4)
                 assert client.call("EXEC") == expected, replies
         assert replies == [b"OK", b"OK"]
+
+
+def a_removed_node_lets_nobody_wait_for_ever() -> None:
+    with Cluster(namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.followers()[0]
+        idle, waiting = Client(node.address), []
+        for line in ("BLPOP q 0", "XREAD BLOCK 0 STREAMS s $", "WAIT 5 0", "SUBSCRIBE news", "PSYNC ? -1"):
+            waiting.append(Client(node.address))
+            waiting[-1].send(*line.split())
+        assert any(b"FULLRESYNC" in waiting[-1].socket.recv(1 << 16) for _ in range(30))
+        wait_blocked(node, 3)
+        cluster.leader().call("RAFT", "REMOVE", node.info("raft")["raft_node_id"])
+        for client in waiting:
+            assert any(client.socket.recv(1 << 16) == b"" for _ in range(5))
+        for line, reply in (("SUBSCRIBE news", "CLUSTERDOWN"), ("PUBLISH news m", "CLUSTERDOWN"), ("PING", b"PONG")):
+            idle.send(*line.split())
+            assert outcome(idle) == reply
 
 
 class Careless:
@@ -169,5 +188,6 @@ def careless_clients_come_to_no_harm_while_the_majority_comes_and_goes() -> None
 TESTS = [
     a_new_connections_transaction_never_runs_in_pieces,
     a_watch_without_a_majority_still_guards_its_transaction,
+    a_removed_node_lets_nobody_wait_for_ever,
     careless_clients_come_to_no_harm_while_the_majority_comes_and_goes,
 ]

@@ -281,6 +281,18 @@ static void waits_behind_a_stuck_one_seldom_ask(void **state)
         close(clients[i]);
 }
 
+static void a_subscriber_stays_while_its_node_loads_but_not_in_quarantine(void **state)
+{
+    struct world *w = *state;
+    w->server->status.service = SERVICE_LOADING;
+    send_text(w, "SUBSCRIBE a\r\n");
+    conns_cron(w->server);
+    assert_string_equal(received(w), "*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n");
+    w->server->status.service = SERVICE_QUARANTINED;
+    conns_cron(w->server);
+    assert_string_equal(received(w), "<end>");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -293,6 +305,7 @@ int main(void)
         TEST(what_a_client_that_leaves_no_traces_asks_is_marked),
         TEST(what_an_import_source_asks_is_marked_from_its_level_on),
         TEST(waits_behind_a_stuck_one_seldom_ask),
+        TEST(a_subscriber_stays_while_its_node_loads_but_not_in_quarantine),
         TEST(clients_are_told_of_the_zone),
         TEST(a_client_of_a_cluster_is_told_of_one_shard),
         TEST(the_busiest_keys_are_told_until_they_are_forgotten),
