@@ -2,6 +2,7 @@
 
 #include "base/encode.h"
 #include "server/node.h"
+#include "server/refusal.h"
 #include "server/replicas.h"
 
 void cluster_node_name(const struct server *s, uint64_t node, char id[static SHA1_HEX_SIZE + 1])
@@ -41,4 +42,10 @@ uint32_t cluster_nodes(const struct server *s, struct cluster_node to[static RAF
         }
     }
     return count;
+}
+
+bool cluster_nodes_mislead(const struct server *s, const struct cluster_node *nodes, uint32_t count)
+{
+    const bool is_cut_off = s->status.leader == 0 && s->now_us >= s->led_us + CUT_OFF_US;
+    return count == 0 || (nodes[0].is_self && (is_cut_off || refusal_is_for_good(s)));
 }

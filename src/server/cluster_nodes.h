@@ -19,6 +19,11 @@ struct cluster_node {
  * takes commands, and they wait. By server.consensus. */
 uint32_t cluster_nodes(const struct server *s, struct cluster_node to[static RAFT_NODES_MAX]);
 
+/* Whether clients should ask another node instead of going to the first of these: that is this
+ * node for want of a better one, and it has been cut off for longer than a failover takes. */
+bool cluster_nodes_mislead(const struct server *s, const struct cluster_node *nodes,
+                           uint32_t count);
+
 /* The same on all nodes, as clients compare them. */
 void cluster_node_name(const struct server *s, uint64_t node, char id[static SHA1_HEX_SIZE + 1]);
 

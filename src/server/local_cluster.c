@@ -15,11 +15,25 @@
 
 /* --- CLUSTER SLOTS, SHARDS, NODES ------------------------------------------------------------- */
 
+/* 0: it has replied with an error, at which clients ask another node. */
+static uint32_t nodes_for_clients(struct server *s, struct exec *x,
+                                  struct cluster_node nodes[static RAFT_NODES_MAX])
+{
+    const uint32_t count = cluster_nodes(s, nodes);
+    if (!cluster_nodes_mislead(s, nodes, count))
+        return count;
+    /* redis-py 4.3 cuts the first word off, and goes on only if it finds such a one in the rest. */
+    reply_error(x, "CLUSTERDOWN this node knows of no leader (MASTERDOWN): ask another node");
+    return 0;
+}
+
 static void finish_slots(struct server *s, struct conn *c, struct exec *x)
 {
     (void)c;
     struct cluster_node nodes[RAFT_NODES_MAX];
-    const uint32_t count = cluster_nodes(s, nodes);
+    const uint32_t count = nodes_for_clients(s, x, nodes);
+    if (count == 0)
+        return;
     reply_array(x, 1);
     reply_array(x, 2 + count);
     reply_int64(x, 0);
@@ -56,7 +70,9 @@ static void finish_shards(struct server *s, struct conn *c, struct exec *x)
 {
     (void)c;
     struct cluster_node nodes[RAFT_NODES_MAX];
-    const uint32_t count = cluster_nodes(s, nodes);
+    const uint32_t count = nodes_for_clients(s, x, nodes);
+    if (count == 0)
+        return;
     reply_array(x, 1);
     reply_map(x, 2);
     reply_bulk_string(x, "slots");
@@ -95,7 +111,7 @@ static void finish_replicas(struct server *s, struct conn *c, struct exec *x)
     (void)c;
     struct cluster_node nodes[RAFT_NODES_MAX];
     const uint32_t count = cluster_nodes(s, nodes);
-    if (!bytes_equal_nocase_string(x->args[2], nodes[0].id)) {
+    if (count == 0 || !bytes_equal_nocase_string(x->args[2], nodes[0].id)) {
         reply_error(x, "ERR Unknown node, or it is no master");
         return;
     }

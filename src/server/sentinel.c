@@ -32,6 +32,18 @@ static void pair_number(struct exec *x, const char *name, uint64_t value)
     reply_bulk_int64(x, (int64_t)value);
 }
 
+static void reply_address(struct server *s, struct exec *x, const struct cluster_node *nodes,
+                          uint32_t count)
+{
+    if (cluster_nodes_mislead(s, nodes, count)) {
+        reply_null_array(x);
+        return;
+    }
+    reply_array(x, 2);
+    reply_bulk_string(x, nodes[0].host);
+    reply_bulk_int64(x, nodes[0].port);
+}
+
 static void reply_primary(struct server *s, struct exec *x, const struct cluster_node *nodes,
                           uint32_t count)
 {
@@ -40,7 +52,7 @@ static void reply_primary(struct server *s, struct exec *x, const struct cluster
     pair(x, "ip", nodes[0].host);
     pair_number(x, "port", nodes[0].port);
     pair(x, "runid", nodes[0].id);
-    pair(x, "flags", "master");
+    pair(x, "flags", cluster_nodes_mislead(s, nodes, count) ? "s_down,master" : "master");
     pair_number(x, "last-ping-reply", 0);
     pair(x, "role-reported", "master");
     pair_number(x, "num-slaves", count - 1);
@@ -94,13 +106,22 @@ static void finish_others(struct server *s, struct exec *x, const struct cluster
     reply_array_end(x, begun, told);
 }
 
+/* As a Sentinel that knows no master: at an error redis-py would not ask the next one. */
+static void reply_without_members(struct exec *x)
+{
+    if (arg_is(x, 1, "masters"))
+        reply_array(x, 0);
+    else
+        raft_not_in_a_cluster(x);
+}
+
 static void finish_sentinel(struct server *s, struct conn *c, struct exec *x)
 {
     char own_host[HOST_MAX];
     struct cluster_node nodes[RAFT_NODES_MAX];
     const uint32_t count = cluster_nodes(s, nodes);
     if (count == 0) {
-        raft_not_in_a_cluster(x);
+        reply_without_members(x);
         return;
     }
     const struct bytes reached = c->is_unix ? BYTES("127.0.0.1") : address_host(c->local_address);
@@ -109,9 +130,7 @@ static void finish_sentinel(struct server *s, struct conn *c, struct exec *x)
         if (nodes[i].is_self && *nodes[i].host == '\0')
             nodes[i].host = own_host;
     if (arg_is(x, 1, "get-master-addr-by-name")) {
-        reply_array(x, 2);
-        reply_bulk_string(x, nodes[0].host);
-        reply_bulk_int64(x, nodes[0].port);
+        reply_address(s, x, nodes, count);
     } else if (arg_is(x, 1, "masters")) {
         reply_array(x, 1);
         reply_primary(s, x, nodes, count);
@@ -134,7 +153,7 @@ static void finish_sentinel(struct server *s, struct conn *c, struct exec *x)
 void local_sentinel(struct server *s, struct conn *c, struct exec *x)
 {
     if (s->shard == NULL)
-        raft_not_in_a_cluster(x);
+        reply_without_members(x);
     else
         local_with_status(s, c, x, finish_sentinel);
 }

@@ -271,6 +271,8 @@ static void look_at_shard(struct server *s)
     const struct shard_status before = *status;
     shard_status(s->shard, status);
     look_at_flushes(s, &before);
+    if (before.leader != 0)
+        s->led_us = s->now_us;
     if (status->installs != before.installs) {
         key_changes_note_all(&s->key_changes);
         tracking_flushed(s); /* nobody knows what has changed */

@@ -41,6 +41,7 @@
 #include "server/tracking.h"
 
 #define HOLDS_MAX CONN_REQUESTS_PER_TURN
+#define CUT_OFF_US 1000000 /* without a leader: longer than a failover, which clients sit out */
 #define CONNS_BY_ID 4096 /* chains of connections with ids that leave the same rest */
 
 struct certificates;
@@ -108,6 +109,7 @@ struct server {
     uint64_t now_ms, now_us;     /* of this turn: wall, boot */
     uint64_t started_ms, started_us;
     uint64_t next_cron_us;
+    uint64_t led_us;             /* when it last knew of a leader, or started */
     struct service_link service;
     struct follower follower;    /* of another server, while the cluster follows one */
     struct mover movers[MOVERS_MAX];

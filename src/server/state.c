@@ -35,7 +35,7 @@ void server_init(struct server *s)
     acl_log_init(&s->acl_log);
     s->read_buffer = xmalloc(CONN_READ_SIZE);
     s->commands = commands_info_new(local_rows, local_row_count);
-    s->now_us = s->started_us = clock_boot_us();
+    s->now_us = s->started_us = s->led_us = clock_boot_us();
     s->now_ms = s->started_ms = clock_wall_ms();
     prng_secret(s->guesses.key, sizeof(s->guesses.key));
     uint8_t id[20];

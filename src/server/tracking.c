@@ -9,7 +9,6 @@
 
 #define EVICTIONS_PER_TURN 100 /* beside one for each new key, while the table is over its limit */
 #define SWEPT_IDS_MIN 64       /* a key with fewer readers keeps those that have left */
-#define CUT_OFF_US 1000000     /* longer than a failover, which should empty no cache */
 
 struct tracked_key {
     struct dict_node node;

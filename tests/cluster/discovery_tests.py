@@ -4,7 +4,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from avow import Cluster, Node, free_ports
+from avow import Cluster, Node, Skipped, free_ports, redis_py
 from backup_tests import backup, check
 from snapshot_tests import wait_for
 from tls_tests import Secure, certificate
@@ -78,5 +78,33 @@ def a_node_restored_elsewhere_leaves_the_old_address() -> None:
         new.check_logs()
 
 
+def a_node_that_is_cut_off_or_removed_draws_no_clients() -> None:
+    """It is the first in the clients' lists."""
+    redis = redis_py()
+    with Cluster(3, options=["--cluster-enabled", "yes"]) as cluster:
+        if not cluster.namespaces:
+            raise Skipped("a partition needs network namespaces")
+        cluster.form()
+        first, *others = cluster.nodes
+
+        def check_clients() -> None:
+            cluster.wait_writable(nodes=others)
+            assert redis.Sentinel([node.address for node in cluster.nodes]).discover_master("mymaster") != first.address
+            seeds = [redis.cluster.ClusterNode(*node.address) for node in cluster.nodes]
+            assert redis.RedisCluster(startup_nodes=seeds).set("k", "v")
+
+        for other in others:
+            cluster.cut(first.number, other.number)
+            cluster.cut(other.number, first.number)
+        wait_for("it names itself", lambda: first.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any") is None, 10)
+        check_clients()
+        cluster.heal()
+        cluster.wait_writable()
+        assert sentinel_list(first, "MASTERS")[0][b"flags"] == b"master"
+        others[0].call("RAFT", "REMOVE", 1)
+        wait_for("it does not learn of its removal", lambda: first.info("raft")["raft_service"] == "removed")
+        check_clients()
+
+
 TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_address_of_bind, each_node_may_have_any_ports,
-         sentinel_names_a_node_that_announces_no_host]
+         sentinel_names_a_node_that_announces_no_host, a_node_that_is_cut_off_or_removed_draws_no_clients]
