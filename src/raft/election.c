@@ -286,8 +286,8 @@ void election_tick(struct raft *r)
         return;
     if (may_campaign(r) && r->promise_ticks == 0) /* To campaign is to vote, for oneself. */
         become_pre_candidate(r);
-    else if (r->role != RAFT_FOLLOWER)
-        become_follower(r, r->hard.current_term, 0);
+    else if (r->role != RAFT_FOLLOWER || r->promise_ticks == 0)
+        become_follower(r, r->hard.current_term, 0); /* a learner, too, forgets a silent leader */
     else
         draw_timeout(r);
 }

@@ -1,6 +1,7 @@
 """discovery_tests.py -- the addresses that clients of Redis Cluster and of Sentinel are given are those of the nodes."""
 from __future__ import annotations
 
+import logging
 import re
 from typing import Any
 
@@ -81,6 +82,7 @@ def a_node_restored_elsewhere_leaves_the_old_address() -> None:
 def a_node_that_is_cut_off_or_removed_draws_no_clients() -> None:
     """It is the first in the clients' lists."""
     redis = redis_py()
+    logging.getLogger("redis.cluster").disabled = True  # a traceback for each node that it passes over
     with Cluster(3, options=["--cluster-enabled", "yes"]) as cluster:
         if not cluster.namespaces:
             raise Skipped("a partition needs network namespaces")

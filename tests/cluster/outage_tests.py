@@ -70,6 +70,23 @@ def a_watch_without_a_majority_still_guards_its_transaction() -> None:
         assert replies == [b"OK", b"OK"]
 
 
+def a_spare_that_is_cut_off_invalidates_its_clients_caches() -> None:
+    with Cluster(2, namespaces=False) as cluster:
+        voter, spare = cluster.nodes
+        voter.start()
+        spare.start()
+        cluster.wait_writable(nodes=[voter])
+        voter.call("RAFT", "ADD", spare.peer_address, "LEARNER")
+        cluster.wait_writable()
+        listener, client = Client(spare.address), Client(spare.address)
+        client.call("CLIENT", "TRACKING", "ON", "REDIRECT", listener.call("CLIENT", "ID"))
+        listener.call("SUBSCRIBE", "__redis__:invalidate")
+        client.call("GET", "k")
+        with without_majority(cluster, spare):
+            assert listener.receive() == [b"message", b"__redis__:invalidate", None]
+            assert spare.info("raft")["raft_leader"] == "0"
+
+
 def a_removed_node_lets_nobody_wait_for_ever() -> None:
     with Cluster(namespaces=False) as cluster:
         cluster.form()
@@ -188,6 +205,7 @@ def careless_clients_come_to_no_harm_while_the_majority_comes_and_goes() -> None
 TESTS = [
     a_new_connections_transaction_never_runs_in_pieces,
     a_watch_without_a_majority_still_guards_its_transaction,
+    a_spare_that_is_cut_off_invalidates_its_clients_caches,
     a_removed_node_lets_nobody_wait_for_ever,
     careless_clients_come_to_no_harm_while_the_majority_comes_and_goes,
 ]

@@ -552,6 +552,23 @@ static void a_leader_that_steps_down_asks_for_no_snapshot(void **state)
     story_close(&t);
 }
 
+static void a_learner_forgets_a_silent_leader(void **state)
+{
+    (void)state;
+    struct story t;
+    story_open(&t, &(struct story_setup){TERMS(1), .self = 4, .learner_count = 1});
+    for (int times = 0; times < 2; times++) {
+        story_heartbeat(&t, 2, 1);
+        story_tick(&t, STORY_ELECTION);
+        assert_int_equal(story_status(&t).leader, 2);
+        story_tick(&t, STORY_ELECTION);
+        assert_int_equal(story_status(&t).leader, 0);
+        assert_int_equal(story_status(&t).role, RAFT_FOLLOWER);
+        assert_int_equal(story_status(&t).term, 1);
+    }
+    story_close(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -577,6 +594,7 @@ int main(void)
         cmocka_unit_test(an_installed_snapshot_keeps_what_follows_it),
         cmocka_unit_test(a_node_without_its_state_asks_beside_replication),
         cmocka_unit_test(a_leader_that_steps_down_asks_for_no_snapshot),
+        cmocka_unit_test(a_learner_forgets_a_silent_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
