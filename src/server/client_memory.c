@@ -68,15 +68,16 @@ static uint64_t limit_of(const struct server *s)
     return limit == 0 ? 0 : MAX(limit, CLIENT_MEMORY_LIMIT_MIN);
 }
 
-static void count_all(struct server *s)
+static uint64_t count_all(struct server *s)
 {
-    s->client_memory.sum = 0;
+    uint64_t sum = 0;
     struct queue_node *node = queue_first(&s->conns);
     for (; node != NULL; node = queue_next(&s->conns, node)) {
         struct conn *c = container_of(node, struct conn, node);
         c->counted_bytes = bytes_that_count(c);
-        s->client_memory.sum += c->counted_bytes;
+        sum += c->counted_bytes;
     }
+    return sum;
 }
 
 struct candidate {
@@ -115,9 +116,8 @@ static void evict_largest(struct server *s)
 void client_memory_cron(struct server *s)
 {
     struct client_memory *m = &s->client_memory;
-    *m = (struct client_memory){.limit = limit_of(s)};
-    if (m->limit > 0)
-        count_all(s);
+    m->limit = limit_of(s);
+    m->sum = m->limit == 0 ? 0 : count_all(s);
     if (m->sum > m->limit)
         evict_largest(s);
 }

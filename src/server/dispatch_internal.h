@@ -21,7 +21,7 @@ struct slot *dispatch_slot(struct incoming *in);
 /* For a reply that this node makes itself. */
 void dispatch_begin_reply(struct exec *x, struct slot *slot, const struct incoming *in);
 
-/* An error that also fails the transaction being queued. */
+/* An error that also fails the transaction being queued; of EXEC, ends it as EXECABORT. */
 enum dispatch dispatch_reject(struct incoming *in, const char *text);
 
 /* Runs what depends on nothing in flight: its reply waits in its slot. */

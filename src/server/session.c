@@ -178,7 +178,7 @@ static struct watched_key *watched_key_new(const struct watch *watch)
 
 bool session_watch(struct session *s, const struct watch *watch)
 {
-    if (s->watch_capacity == 0)
+    if (s->watched.name == NULL) /* once: its secret costs a system call */
         dict_init(&s->watched, watched_name);
     struct watched_key *key = watched_key_new(watch);
     const struct bytes name = watched_name(&key->node);
