@@ -615,6 +615,7 @@ static void raft_fields(struct server *s, struct buf *to)
     number(to, "raft_ready", s->is_ready);
     number(to, "raft_behind", s->status.is_behind);
     text(to, "raft_service", service_names[s->status.service]);
+    number(to, "raft_sheds_clients", s->shed.is_active);
     buf_printf(to, "raft_digest:%016llx\r\n", U(s->status.digest));
     text(to, "raft_disk_space", space_names[status->space]);
     number(to, "raft_disk_free", status->disk_free);

@@ -98,6 +98,7 @@ static void metrics_clients(struct server *s, struct buf *to)
     buf_printf(to, "avow_connections_closed_total{reason=\"output-buffer\"} %llu\n",
                U(stats->output_limit_closes));
     buf_printf(to, "avow_connections_closed_total{reason=\"idle\"} %llu\n", U(stats->idle_closes));
+    buf_printf(to, "avow_connections_closed_total{reason=\"shed\"} %llu\n", U(stats->shed_closes));
     buf_printf(to, "avow_connections_closed_total{reason=\"maxmemory-clients\"} %llu\n",
                U(stats->evicted_clients));
     counter(to, "avow_net_input_bytes_total", stats->input_bytes, "Bytes read from clients.");

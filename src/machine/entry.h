@@ -139,6 +139,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_OPEN_USER 5 /* writes by ACL_OPEN_USER */
 #define FEATURE_LEVEL_FOLLOW 5 /* REPLICAOF: REQ_FOLLOW */
 #define FEATURE_LEVEL_PASSWORD_HASHED 6 /* requirepass is kept as its hash: secrets_kept() */
+#define FEATURE_LEVEL_NO_TOUCH 6 /* REQUEST_NO_TOUCH */
 #define FEATURE_LEVEL_LOOK 6 /* REQ_LOOK: the time may serve who waits */
 #define FEATURE_LEVEL_AUDIENCE 7 /* REQUEST_AUDIENCE */
 #define FEATURE_LEVEL_SCRIPTS_WAIT 7 /* WAIT and WAITAOF answer in every script */

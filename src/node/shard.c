@@ -146,16 +146,31 @@ bool shard_mail(struct shard *s, const struct consensus_mail *mail)
     return mailbox_send(s->o.outbox, mail);
 }
 
+void shard_set_impatient(struct shard *s, bool is_impatient)
+{
+    s->is_impatient = is_impatient;
+}
+
+/* Not while there are entries to apply: they may hold the answers. */
+static bool waits_for_nothing(const struct shard *s)
+{
+    return (s->service == SERVICE_REMOVED || (s->is_impatient && s->leader == 0)) &&
+           s->committed_count == 0;
+}
+
 uint64_t shard_deadline(const struct shard *s, uint64_t since_us)
 {
-    return MAX(since_us, s->slow_until_us) + s->o.quorum_wait_ms * 1000;
+    return waits_for_nothing(s) ? 0 : MAX(since_us, s->slow_until_us) + s->o.quorum_wait_ms * 1000;
 }
 
 void shard_time_out(struct shard *s, struct record *record, const char *what, const char *outcome)
 {
     char error[160];
-    snprintf(error, sizeof(error), "%s within %" PRIu64 " ms, %s", what, s->o.quorum_wait_ms,
-             outcome);
+    if (waits_for_nothing(s))
+        snprintf(error, sizeof(error), "%s, %s: use another node", what, outcome);
+    else
+        snprintf(error, sizeof(error), "%s within %" PRIu64 " ms, %s", what, s->o.quorum_wait_ms,
+                 outcome);
     shard_refuse(s, record, error);
 }
 

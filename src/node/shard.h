@@ -192,6 +192,8 @@ uint64_t shard_round_end_us(const struct shard *s);
 /* Whether clients of this node want to hear at once of what others write, beside those that are
  * blocked: who subscribed, who tracks keys. */
 void shard_listen(struct shard *s, bool listens);
+/* Whether requests are given up at once while there is no leader, as on a node that was removed. */
+void shard_set_impatient(struct shard *s, bool is_impatient);
 
 /* Whether somebody here waits for what is to be applied. While not, entries may come later and
  * several at once (mailbox_doze). */

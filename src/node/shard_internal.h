@@ -197,6 +197,7 @@ struct shard {
     uint64_t sealed_requests, sealed_bytes;
     uint64_t next_number, settled_number, settled_us;
     uint64_t slow_until_us; /* when slow commands last ended: shard_deadline() */
+    bool is_impatient;
     uint64_t slow_turns;    /* while a batch waits and no entry is applied */
     uint64_t batch_max, paced_us; /* pace.h; since when there is such a limit */
     uint64_t own_apply_us;        /* of our last batch */

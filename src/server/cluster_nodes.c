@@ -46,6 +46,8 @@ uint32_t cluster_nodes(const struct server *s, struct cluster_node to[static RAF
 
 bool cluster_nodes_mislead(const struct server *s, const struct cluster_node *nodes, uint32_t count)
 {
-    const bool is_cut_off = s->status.leader == 0 && s->now_us >= s->led_us + CUT_OFF_US;
-    return count == 0 || (nodes[0].is_self && (is_cut_off || refusal_is_for_good(s)));
+    const bool is_cut_off =
+        s->status.leader == 0 && (!s->is_ready || s->now_us >= s->led_us + CUT_OFF_US);
+    return count == 0 ||
+           (nodes[0].is_self && (is_cut_off || s->shed.is_active || refusal_is_for_good(s)));
 }

@@ -104,7 +104,7 @@ struct config {
     int64_t feature_level; /* 0, or for tests: that of another build */
     bool auto_heal;
     bool read_lease;
-    int64_t quorum_wait_ms;
+    int64_t quorum_wait_ms, shed_clients_after_ms;
     /* storage */
     int64_t lfu_log_factor, lfu_decay_time;
     int64_t cache_size, flush_log_bytes, flush_interval, disk_reserve, log_keep;

@@ -145,6 +145,7 @@ const struct config_row config_rows[] = {
     BOOL("read-lease", read_lease, "no", FIXED),
     INT("lease-ms", lease_ms, "150", 1, 60000, FIXED),
     INT("quorum-wait-ms", quorum_wait_ms, "5000", 1, 3600000, FIXED),
+    INT("shed-clients-after-ms", shed_clients_after_ms, "0", 0, 3600000, 0),
     MEMORY("cache-size", cache_size, "268435456", 0, INT64_MAX, 0),
     INT("lfu-log-factor", lfu_log_factor, "10", 0, INT_MAX, 0),
     INT("lfu-decay-time", lfu_decay_time, "1", 0, INT_MAX, 0),

@@ -21,7 +21,6 @@
 #include "server/feed.h"
 #include "server/postponed.h"
 #include "server/rdb_transfer.h"
-#include "server/refusal.h"
 #include "server/steps.h"
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -504,15 +503,6 @@ static bool is_held(const struct conn *c)
     return conn_may_take_requests(c) && (c->waits || !intake_may_read(c));
 }
 
-/* It sends nothing that could be refused, so only its end tells it to use another node. A replica
- * of a quarantined node would come back for a copy of the doubtful state. */
-static bool waits_in_vain(const struct conn *c)
-{
-    if (c->feed != NULL)
-        return c->server->status.service == SERVICE_REMOVED;
-    return refusal_is_for_good(c->server) && (c->blocked != NULL || pubsub_is_subscriber(c));
-}
-
 void conns_cron(struct server *s)
 {
     client_memory_cron(s);
@@ -523,10 +513,8 @@ void conns_cron(struct server *s)
     for (; node != NULL; node = next) {
         next = queue_next(&s->conns, node);
         struct conn *c = container_of(node, struct conn, node);
-        if (waits_in_vain(c)) {
-            conn_close(c, "the node is out of its cluster");
+        if (shed_ends(c))
             continue;
-        }
         if (idle_max_ms > 0 && is_held(c))
             c->active_ms = s->now_ms;
         const uint64_t idle_ms = s->now_ms > c->active_ms ? s->now_ms - c->active_ms : 0;

@@ -304,15 +304,13 @@ struct request dispatch_as_request(const struct incoming *in, uint32_t db)
         else if (command_reads(in->command, in->parsed, in->arg_count))
             request_flags = REQUEST_READ;
     }
-    request_flags |= in->conn->session.no_touch ? REQUEST_NO_TOUCH : 0;
+    if (in->conn->session.no_touch && in->conn->server->status.level >= FEATURE_LEVEL_NO_TOUCH)
+        request_flags |= REQUEST_NO_TOUCH;
     request_flags |= in->conn->session.imports ? REQUEST_IMPORTED : 0;
     return (struct request){.kind = REQ_COMMAND, .flags = request_flags, .db = (uint8_t)db,
                             .user = in->conn->session.user,
                             .args = in->parsed, .arg_count = in->arg_count};
 }
-
-#define LEVEL_TEXT "ERR this command is there when all members run the newer version, and the " \
-                   "feature level of the cluster has risen (RAFT DOCTOR)"
 
 /* CMD_LOCAL, and MIGRATE: outside of a transaction this node does its work. */
 static bool runs_here(const struct incoming *in, const struct command *command)
@@ -363,13 +361,19 @@ static bool may_debug(const struct conn *c)
     return who == DEBUG_COMMAND_YES || (who == DEBUG_COMMAND_LOCAL && c->is_local);
 }
 
+/* Enough of one to find its keys. */
+static struct exec exec_for_keys(const struct incoming *in, const struct command *command)
+{
+    return (struct exec){.command = command, .args = in->parsed, .arg_count = in->arg_count,
+                         .arena = &in->conn->server->arena, .level = FEATURE_LEVEL_MAX,
+                         .db = session_db(&in->conn->session),
+                         .settings = in->conn->server->settings};
+}
+
 static bool is_refused_now(const struct incoming *in, const struct command *command)
 {
     struct acl_denial denial;
-    const struct exec x = {.command = command, .args = in->parsed, .arg_count = in->arg_count,
-                           .arena = &in->conn->server->arena, .level = FEATURE_LEVEL_MAX,
-                           .db = session_db(&in->conn->session),
-                           .settings = in->conn->server->settings};
+    const struct exec x = exec_for_keys(in, command);
     return in->conn->session.user != ACL_NODE_USER &&
            ((dispatch_needs_auth(in->conn) && !(command->flags & CMD_NO_AUTH)) ||
             !acl_check(conn_user(in->conn), &x, &denial));
@@ -390,10 +394,16 @@ static bool is_judged_later(const struct incoming *in, const struct command *com
 /* For the state of node or cluster, which may be another when the next request is taken. */
 static enum dispatch refuse_for_now(struct incoming *in, const char *text)
 {
-    if (in->info != NULL && in->info->op == OP_WATCH && !in->conn->session.in_multi &&
-        !is_refused_now(in, in->command))
+    if (in->info == NULL || is_refused_now(in, in->command))
+        return refuse(in, bytes_from_string(text));
+    if (in->info->op == OP_WATCH && !in->conn->session.in_multi)
         return multi_watch_blindly(in);
-    return refuse(in, bytes_from_string(text));
+    const struct exec x = exec_for_keys(in, in->command);
+    struct buf moved = {0};
+    const bool moves = shed_refuses(in->conn, in->command) && shed_redirect(in->conn, &x, &moved);
+    const enum dispatch outcome = refuse(in, moves ? buf_bytes(&moved) : bytes_from_string(text));
+    buf_clear(&moved);
+    return outcome;
 }
 
 /* By the rules of this moment; apply asks again, by those of the request's place in the log. */
@@ -443,31 +453,6 @@ static enum dispatch reject_unknown(struct incoming *in, const struct command *p
     return outcome;
 }
 
-/* Rows of the state are at work: not before it is there. */
-static bool needs_state(const struct command *c)
-{
-    return (c->flags & (CMD_READ | CMD_WRITE)) != 0 ||
-           !(c->flags & (CMD_LOADING | CMD_NOT_YET | CMD_PURE));
-}
-
-/* Why the state cannot be asked or changed just now; NULL: it can. */
-static const char *state_refusal(const struct server *s, const struct command *c)
-{
-    if (s->status.service != SERVICE_FULL && !(c->flags & CMD_LOCAL) && needs_state(c))
-        return refusal_service(s);
-    if ((c->flags & CMD_PUBSUB) && refusal_is_for_good(s))
-        return refusal_service(s);
-    if (!s->is_ready && needs_state(c))
-        return s->shard == NULL
-                   ? "LOADING this node belongs to no cluster yet: RAFT ADD it on a member"
-                   : SHARD_LOADING_TEXT;
-    if (command_at_level(c, s->status.level) == NULL)
-        return LEVEL_TEXT;
-    if (refusal_lacks_space(s, c->flags))
-        return refusal_space(s);
-    return (c->flags & CMD_LOCAL) || !needs_state(c) ? NULL : refusal_room(s);
-}
-
 /* What may be said before anything is looked at in the session's state; false: it was answered. */
 static bool admit(struct incoming *in, enum dispatch *outcome)
 {
@@ -505,7 +490,7 @@ static bool admit(struct incoming *in, enum dispatch *outcome)
         *outcome = dispatch_reject(in, refusal);
         return false;
     }
-    const char *const why_not = state_refusal(s, in->command);
+    const char *const why_not = refusal_state(in->conn, in->command);
     if (why_not != NULL) {
         *outcome = refuse_for_now(in, why_not);
         return false;

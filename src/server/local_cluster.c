@@ -1,6 +1,6 @@
 /* local_cluster.c -- CLUSTER and its kin for clients of Redis Cluster (cluster-enabled yes): one
- * shard with all slots, the leader as its primary, the others as replicas. No command is ever
- * redirected, whichever node gets it. */
+ * shard with all slots, the leader as its primary, the others as replicas. Any node takes any
+ * command; only one that cannot serve may redirect it (shed.h). */
 
 #include "server/local.h"
 

@@ -7,7 +7,7 @@
 #include "node/wire.h"
 #include "server/server.h"
 
-const char *refusal_service(const struct server *s)
+static const char *why_out_of_service(const struct server *s)
 {
     if (s->status.service == SERVICE_LOADING)
         return SHARD_LOADING_TEXT;
@@ -93,4 +93,54 @@ static bool is_own_disk(const struct server *s)
 const char *refusal_space(const struct server *s)
 {
     return is_own_disk(s) ? SPACE_OWN : SPACE_OTHERS;
+}
+
+#define LEVEL_TEXT "ERR this command is there when all members run the newer version, and the " \
+                   "feature level of the cluster has risen (RAFT DOCTOR)"
+
+/* Rows of the state are at work: not before it is there. */
+static bool needs_state(const struct command *c)
+{
+    return (c->flags & (CMD_READ | CMD_WRITE)) != 0 ||
+           !(c->flags & (CMD_LOADING | CMD_NOT_YET | CMD_PURE));
+}
+
+static const char *why_shed(const struct server *s)
+{
+    if (s->status.service != SERVICE_FULL)
+        return why_out_of_service(s);
+    if (!s->is_ready)
+        return SHARD_LOADING_TEXT;
+    return s->status.leader != 0
+               ? refusal_judge(s)
+               : "CLUSTERDOWN this node knows of no leader, not executed: use another node";
+}
+
+/* A node that is not ready does not know the level. Clients ask it SENTINEL and CLIENT SETINFO all
+ * the same, and outside of a transaction those never reach another node. */
+static bool lacks_level(const struct conn *conn, const struct command *c)
+{
+    const struct server *s = conn->server;
+    const bool stays_here = (c->flags & CMD_LOCAL) && !conn->session.in_multi;
+    return command_at_level(c, s->status.level) == NULL && (s->is_ready || !stays_here);
+}
+
+const char *refusal_state(const struct conn *conn, const struct command *c)
+{
+    const struct server *s = conn->server;
+    if (shed_refuses(conn, c))
+        return why_shed(s);
+    if (s->status.service != SERVICE_FULL && !(c->flags & CMD_LOCAL) && needs_state(c))
+        return why_out_of_service(s);
+    if ((c->flags & CMD_PUBSUB) && refusal_is_for_good(s))
+        return why_out_of_service(s);
+    if (!s->is_ready && needs_state(c))
+        return s->shard == NULL
+                   ? "LOADING this node belongs to no cluster yet: RAFT ADD it on a member"
+                   : SHARD_LOADING_TEXT;
+    if (lacks_level(conn, c))
+        return LEVEL_TEXT;
+    if (refusal_lacks_space(s, c->flags))
+        return refusal_space(s);
+    return (c->flags & CMD_LOCAL) || !needs_state(c) ? NULL : refusal_room(s);
 }

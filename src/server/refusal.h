@@ -8,10 +8,12 @@
 #include <stdint.h>
 #include "base/bytes.h"
 
+struct command;
+struct conn;
 struct server;
 
-/* Why it serves nobody any more. */
-const char *refusal_service(const struct server *s);
+/* Why the state cannot be asked or changed by this command just now; NULL: it can. */
+const char *refusal_state(const struct conn *conn, const struct command *c);
 /* The node is removed or quarantined: it will hear of no more writes or messages. */
 bool refusal_is_for_good(const struct server *s);
 /* What an unknown command belongs to, if that is a part of Redis that is not here; else NULL. */

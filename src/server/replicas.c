@@ -5,28 +5,33 @@
 
 #define PEER_PORT_ABOVE 10000 /* the port of clients, unless peer-port is set */
 
-static bool asks_over_tls(const struct server *s)
-{
-    return s->running != NULL && s->running->conn->stream.tls != NULL;
-}
-
 /* A port for TLS that was not told is taken to be as far above the other one as here. */
-static uint16_t as_asked(const struct server *s, uint16_t port)
+static uint16_t as_asked(const struct server *s, uint16_t port, bool over_tls)
 {
     const struct config *config = &s->config;
-    return asks_over_tls(s) && config->port != 0 && port != 0
+    return over_tls && config->port != 0 && port != 0
                ? (uint16_t)(port + config->tls_port - config->port) : port;
+}
+
+static uint16_t port_of(const struct server *s, const struct member *m, bool over_tls)
+{
+    const struct client_ports ports = http_book_ports(s, m->node);
+    if (ports.usual != 0 || m->node == node_id(s->node))
+        return over_tls && ports.tls != 0 ? ports.tls : ports.usual;
+    const uint16_t told = http_book_client_port(s, m->node);
+    const uint16_t usual =
+        m->address.port > PEER_PORT_ABOVE ? (uint16_t)(m->address.port - PEER_PORT_ABOVE) : 0;
+    return as_asked(s, told != 0 ? told : usual, over_tls);
+}
+
+uint16_t member_port_for(const struct conn *c, const struct member *m)
+{
+    return port_of(c->server, m, c->stream.tls != NULL);
 }
 
 uint16_t member_client_port(const struct server *s, const struct member *m)
 {
-    const struct client_ports ports = http_book_ports(s, m->node);
-    if (ports.usual != 0 || m->node == node_id(s->node))
-        return asks_over_tls(s) && ports.tls != 0 ? ports.tls : ports.usual;
-    const uint16_t told = http_book_client_port(s, m->node);
-    const uint16_t usual =
-        m->address.port > PEER_PORT_ABOVE ? (uint16_t)(m->address.port - PEER_PORT_ABOVE) : 0;
-    return as_asked(s, told != 0 ? told : usual);
+    return s->running != NULL ? member_port_for(s->running->conn, m) : port_of(s, m, false);
 }
 
 /* The leader knows what each has; another node, that a majority has what is committed. */

@@ -15,6 +15,8 @@ struct replica {
 
 /* Where clients reach it, as far as this node knows; 0: it does not. */
 uint16_t member_client_port(const struct server *s, const struct member *m);
+/* The same for a client whose command is not running. */
+uint16_t member_port_for(const struct conn *c, const struct member *m);
 /* Those that this node is connected to, by server.consensus. */
 uint32_t replicas_of(const struct server *s, struct replica to[static RAFT_NODES_MAX]);
 

@@ -10,6 +10,7 @@
 #include "server/node.h"
 #include "server/pending.h"
 #include "server/pubsub.h"
+#include "server/replicas.h"
 
 #define ASK_AGAIN_US 100000
 
@@ -32,16 +33,19 @@ static void pair_number(struct exec *x, const char *name, uint64_t value)
     reply_bulk_int64(x, (int64_t)value);
 }
 
+/* At a null most clients ask the next Sentinel; Predis gives up, and needs some address. */
 static void reply_address(struct server *s, struct exec *x, const struct cluster_node *nodes,
                           uint32_t count)
 {
-    if (cluster_nodes_mislead(s, nodes, count)) {
+    const bool misleads = cluster_nodes_mislead(s, nodes, count);
+    const struct member *other = misleads ? shed_target(s) : NULL;
+    if (misleads && other == NULL) {
         reply_null_array(x);
         return;
     }
     reply_array(x, 2);
-    reply_bulk_string(x, nodes[0].host);
-    reply_bulk_int64(x, nodes[0].port);
+    reply_bulk_string(x, misleads ? other->address.host : nodes[0].host);
+    reply_bulk_int64(x, misleads ? member_client_port(s, other) : nodes[0].port);
 }
 
 static void reply_primary(struct server *s, struct exec *x, const struct cluster_node *nodes,
@@ -106,10 +110,12 @@ static void finish_others(struct server *s, struct exec *x, const struct cluster
     reply_array_end(x, begun, told);
 }
 
-/* As a Sentinel that knows no master: at an error redis-py would not ask the next one. */
-static void reply_without_members(struct exec *x)
+/* As a Sentinel that knows nobody: at an error redis-py and redis-rb would not ask the next one. */
+static void reply_without_members(struct server *s, struct exec *x)
 {
-    if (arg_is(x, 1, "masters"))
+    if (arg_is(x, 1, "get-master-addr-by-name"))
+        reply_address(s, x, NULL, 0);
+    else if (arg_is(x, 1, "masters") || arg_is(x, 1, "replicas") || arg_is(x, 1, "slaves"))
         reply_array(x, 0);
     else
         raft_not_in_a_cluster(x);
@@ -121,7 +127,7 @@ static void finish_sentinel(struct server *s, struct conn *c, struct exec *x)
     struct cluster_node nodes[RAFT_NODES_MAX];
     const uint32_t count = cluster_nodes(s, nodes);
     if (count == 0) {
-        reply_without_members(x);
+        reply_without_members(s, x);
         return;
     }
     const struct bytes reached = c->is_unix ? BYTES("127.0.0.1") : address_host(c->local_address);
@@ -135,7 +141,10 @@ static void finish_sentinel(struct server *s, struct conn *c, struct exec *x)
         reply_array(x, 1);
         reply_primary(s, x, nodes, count);
     } else if (arg_is(x, 1, "master")) {
-        reply_primary(s, x, nodes, count);
+        if (cluster_nodes_mislead(s, nodes, count)) /* at s_down node-redis asks no other node */
+            reply_error(x, "IDONTKNOW this node knows of no leader: ask another node");
+        else
+            reply_primary(s, x, nodes, count);
     } else if (arg_is(x, 1, "ckquorum")) {
         if (s->status.leader != 0)
             reply_simple(x, "OK a majority of the nodes answers");
@@ -153,7 +162,7 @@ static void finish_sentinel(struct server *s, struct conn *c, struct exec *x)
 void local_sentinel(struct server *s, struct conn *c, struct exec *x)
 {
     if (s->shard == NULL)
-        reply_without_members(x);
+        reply_without_members(s, x);
     else
         local_with_status(s, c, x, finish_sentinel);
 }

@@ -292,6 +292,7 @@ static void look_at_shard(struct server *s)
         tell_differences(s);
         conns_resume(s);
     }
+    shed_turn(s);
     if (status->room != before.room && refusal_room(s) != NULL)
         conns_resume(s); /* who waits for room is refused, too */
     if (before.is_relay_jammed && !status->is_relay_jammed)

@@ -37,6 +37,7 @@
 #include "server/run.h"
 #include "server/script_trail.h"
 #include "server/service.h"
+#include "server/shed.h"
 #include "server/stats.h"
 #include "server/tracking.h"
 
@@ -110,6 +111,7 @@ struct server {
     uint64_t started_ms, started_us;
     uint64_t next_cron_us;
     uint64_t led_us;             /* when it last knew of a leader, or started */
+    struct shed shed;
     struct service_link service;
     struct follower follower;    /* of another server, while the cluster follows one */
     struct mover movers[MOVERS_MAX];

@@ -51,7 +51,7 @@ struct stats {
     uint64_t denied[DENIALS_MAX]; /* by enum acl_verdict */
     uint64_t connections, rejected_connections, commands, input_bytes, output_bytes;
     uint64_t reads, writes, error_replies;
-    uint64_t input_limit_closes, output_limit_closes, idle_closes, evicted_clients;
+    uint64_t input_limit_closes, output_limit_closes, idle_closes, shed_closes, evicted_clients;
     uint64_t expired_keys, evicted_keys;
     uint64_t purged_before; /* buried objects that were gone when counting began */
     struct key_lookups lookups_before;

@@ -20,6 +20,7 @@ const clients = {
     nodeClientOptions: quiet, sentinelClientOptions: quiet}),
 };
 
+const expected = process.env.AVOW_SHEDS ? /^(CLUSTERDOWN|UNCERTAIN|MOVED)/ : /^LOADING/; // a Redis that restarts has no other
 let isStopped = false;
 process.on('SIGTERM', () => { isStopped = true; });
 
@@ -38,7 +39,7 @@ async function main() {
       sure++;
     } catch (error) {
       const isReply = error instanceof ErrorReply || error instanceof Redis.ReplyError;
-      if (isReply && !error.message.startsWith('LOADING')) throw error; // a Redis that restarts has no other
+      if (isReply && !expected.test(error.message)) throw error;
       unsure++;
       await new Promise((done) => setTimeout(done, 20));
     }

@@ -7,6 +7,7 @@ from typing import Any
 
 from avow import Cluster, Node, Skipped, free_ports, redis_py
 from backup_tests import backup, check
+from shed_tests import refusal
 from snapshot_tests import wait_for
 from tls_tests import Secure, certificate
 
@@ -92,6 +93,8 @@ def a_node_that_is_cut_off_or_removed_draws_no_clients() -> None:
         def check_clients() -> None:
             cluster.wait_writable(nodes=others)
             assert redis.Sentinel([node.address for node in cluster.nodes]).discover_master("mymaster") != first.address
+            assert first.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any") is None
+            assert refusal(first, "SENTINEL", "MASTER", "any").split()[0] in ("IDONTKNOW", "ERR")
             seeds = [redis.cluster.ClusterNode(*node.address) for node in cluster.nodes]
             assert redis.RedisCluster(startup_nodes=seeds).set("k", "v")
 
@@ -108,5 +111,26 @@ def a_node_that_is_cut_off_or_removed_draws_no_clients() -> None:
         check_clients()
 
 
+def a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next() -> None:
+    redis = redis_py()
+    with Cluster(3, namespaces=False) as cluster:
+        cluster.form()
+        node, *others = cluster.nodes
+        for one in cluster.nodes:
+            one.kill()
+        node.start()
+        assert node.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any") is None
+        assert node.call("CLIENT", "SETINFO", "LIB-NAME", "any") == b"OK"
+        node.kill()
+        node.wipe()
+        for one in cluster.nodes:
+            one.start()
+        cluster.wait_writable(nodes=others)
+        assert node.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any") is None
+        sentinel = redis.Sentinel([one.address for one in cluster.nodes])
+        assert sentinel.master_for("mymaster").set("k", "v") and sentinel.discover_slaves("mymaster")
+
+
 TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_address_of_bind, each_node_may_have_any_ports,
-         sentinel_names_a_node_that_announces_no_host, a_node_that_is_cut_off_or_removed_draws_no_clients]
+         sentinel_names_a_node_that_announces_no_host, a_node_that_is_cut_off_or_removed_draws_no_clients,
+         a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next]

@@ -227,7 +227,10 @@ static enum status open_shard(struct sim *s, struct sim_node *n, struct error *e
         .always_fetch = s->options.seed % 2 == 0,
     };
     memcpy(options.hash_key, n->hash_key, sizeof(options.hash_key));
-    return shard_open(&options, &n->shard, e);
+    const enum status status = shard_open(&options, &n->shard, e);
+    if (status == STATUS_OK)
+        shard_set_impatient(n->shard, s->options.seed % 8 == 7);
+    return status;
 }
 
 static void open_introduced(struct sim *s, struct sim_node *n)

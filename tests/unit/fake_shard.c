@@ -215,6 +215,12 @@ bool shard_admin(struct shard *s, struct admin *admin)
     return false;
 }
 
+void shard_set_impatient(struct shard *s, bool is_impatient)
+{
+    (void)s;
+    (void)is_impatient;
+}
+
 void shard_want_flush(struct shard *s)
 {
     shard_flush(s);
