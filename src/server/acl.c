@@ -192,7 +192,7 @@ void server_acl_turn(struct server *s)
     for (; node != NULL; node = next) {
         struct conn *c = container_of(node, struct conn, node);
         next = queue_next(&s->conns, node);
-        if (c->session.user == ACL_NODE_USER)
+        if (c->session.user == ACL_NODE_USER || c->is_sentinel)
             continue;
         const struct acl_user *u = conn_user(c);
         if (u != NULL && (acl_user_is_free(u) || may_listen(c, u)))

@@ -94,6 +94,7 @@ struct config {
     /* cluster */
     int64_t sentinel_port; /* 0: none */
     const char *sentinel_master_name;
+    bool sentinel_open;
     bool cluster_enabled; /* clients of Redis Cluster see one shard (local_cluster.c) */
     bool cluster_init;
     const char *masteruser, *masterauth; /* of REPLICAOF */

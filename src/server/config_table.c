@@ -128,6 +128,7 @@ const struct config_row config_rows[] = {
     STRING("aclfile", aclfile, "", FIXED),
     INT("sentinel-port", sentinel_port, "0", 0, 65535, FIXED),
     STRING("sentinel-master-name", sentinel_master_name, "mymaster", FIXED),
+    BOOL("sentinel-open", sentinel_open, "no", FIXED),
     BOOL("cluster-enabled", cluster_enabled, "no", FIXED),
     BOOL("cluster-init", cluster_init, "no", FIXED),
     STRING("masteruser", masteruser, "", 0),

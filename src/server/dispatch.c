@@ -12,6 +12,7 @@
 #include "server/postponed.h"
 #include "server/refusal.h"
 #include "server/route.h"
+#include "server/sentinel_open.h"
 
 #define HOLDS_LOOKED_AT 16
 #define COLD_ROWS 128 /* take longer to read than a round of their own does */
@@ -352,7 +353,7 @@ uint32_t dispatch_flags(const struct incoming *in)
 
 bool dispatch_needs_auth(const struct conn *c)
 {
-    return !c->session.is_authenticated && !acl_is_open(c->server);
+    return c->is_sentinel || (!c->session.is_authenticated && !acl_is_open(c->server));
 }
 
 static bool may_debug(const struct conn *c)
@@ -465,6 +466,10 @@ static bool admit(struct incoming *in, enum dispatch *outcome)
         return false;
     }
     in->info = commands_info_of(s->commands, in->command);
+    if (in->conn->is_sentinel && !sentinel_open_has(in->info)) {
+        *outcome = dispatch_reject(in, "ERR unknown command: this port is only a Sentinel's");
+        return false;
+    }
     in->conn->last_command = in->info;
     if (!command_arity_fits(in->command, in->arg_count)) {
         struct buf text = {0};
@@ -483,7 +488,7 @@ static bool admit(struct incoming *in, enum dispatch *outcome)
                                        "configuration file, and then restart the server.");
         return false;
     }
-    if (!is_permitted(in, in->command, outcome))
+    if (!in->conn->is_sentinel && !is_permitted(in, in->command, outcome))
         return false;
     char refusal[SUBSCRIBER_REFUSAL_SIZE];
     if (subscriber_refusal(in->conn, in->info->name, refusal)) {

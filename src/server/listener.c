@@ -27,6 +27,7 @@ struct listener {
     struct listen_sockets sockets;
     struct event events[LISTEN_SOCKETS_MAX];
     bool is_ready[LISTEN_SOCKETS_MAX]; /* somebody knocks */
+    bool is_sentinel[LISTEN_SOCKETS_MAX]; /* as its connections are */
     bool is_paused; /* until the next cron */
     struct listen_rest rest;
 };
@@ -75,7 +76,8 @@ static void keep_alive(int fd, int interval_s)
     "do one of the above things in order for the server to start accepting connections from the " \
     "outside.\r\n"
 
-static void admit(struct server *s, struct stream *stream, const struct sockaddr_storage *address)
+static void admit(struct server *s, struct stream *stream, const struct sockaddr_storage *address,
+                  bool is_sentinel)
 {
     if (s->conn_count >= (uint64_t)s->config.maxclients) {
         turn_away(s, stream, "-ERR max number of clients reached\r\n");
@@ -93,6 +95,7 @@ static void admit(struct server *s, struct stream *stream, const struct sockaddr
     struct conn *c = conn_new_stream(s, stream);
     c->is_local = is_loopback(address);
     c->is_unix = address->ss_family == AF_UNIX;
+    c->is_sentinel = is_sentinel;
     certificate_login_begin(c);
 }
 
@@ -124,17 +127,17 @@ static void on_connection(evutil_socket_t socket, short what, void *context)
         l->is_ready[i] |= l->sockets.fd[i] == socket;
 }
 
-static void accept_some(struct listener *l, int socket)
+static void accept_some(struct listener *l, size_t which)
 {
     for (int i = 0; i < ACCEPTS_PER_TURN; i++) {
         struct sockaddr_storage address;
         socklen_t size = sizeof(address);
-        const int fd = accept4(socket, (struct sockaddr *)&address, &size,
+        const int fd = accept4(l->sockets.fd[which], (struct sockaddr *)&address, &size,
                                SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {
             struct stream stream;
             stream_tcp_init(&stream, fd);
-            admit(l->server, &stream, &address);
+            admit(l->server, &stream, &address, l->is_sentinel[which]);
             continue;
         }
         if (errno == EINTR || errno == ECONNABORTED)
@@ -155,7 +158,7 @@ static void admit_secured(struct listener *l)
         struct sockaddr_storage address;
         socklen_t size = sizeof(address);
         if (getpeername(stream.fd, (struct sockaddr *)&address, &size) == 0)
-            admit(l->server, &stream, &address);
+            admit(l->server, &stream, &address, false);
         else
             stream_close(&stream); /* it has gone meanwhile */
     }
@@ -170,17 +173,17 @@ void listener_turn(struct listener *l)
         if (!l->is_ready[i] || l->is_paused)
             continue;
         l->is_ready[i] = false;
-        accept_some(l, l->sockets.fd[i]);
+        accept_some(l, i);
     }
 }
 
 /* --- listening -------------------------------------------------------------------------------- */
 
-/* One more port, on the same addresses, where the same is answered. */
-static enum status listen_for_sentinels(const struct config *config, struct listen_sockets *all,
+/* One more port, on the same addresses. */
+static enum status listen_for_sentinels(const struct config *config, struct listener *l,
                                         struct error *e)
 {
-    struct listen_sockets more;
+    struct listen_sockets more, *all = &l->sockets;
     if (config->sentinel_port == 0)
         return STATUS_OK;
     const enum status status = listen_on(config->bind, (int)config->sentinel_port,
@@ -191,8 +194,10 @@ static enum status listen_for_sentinels(const struct config *config, struct list
         listen_close(&more);
         return fail(e, STATUS_INVALID, "more than %d addresses", LISTEN_SOCKETS_MAX);
     }
-    for (size_t i = 0; i < more.count; i++)
+    for (size_t i = 0; i < more.count; i++) {
+        l->is_sentinel[all->count] = config->sentinel_open;
         all->fd[all->count++] = more.fd[i];
+    }
     return STATUS_OK;
 }
 
@@ -206,7 +211,7 @@ enum status listener_open(struct server *s, struct listener **listener, struct e
         status = listen_on(config->bind, (int)config->port, (int)config->tcp_backlog, &l->sockets,
                            e);
     if (status == STATUS_OK)
-        status = listen_for_sentinels(config, &l->sockets, e);
+        status = listen_for_sentinels(config, l, e);
     if (status == STATUS_OK && *config->unixsocket != '\0')
         status = listen_on_file(config->unixsocket, (int)config->unixsocketperm,
                                 (int)config->tcp_backlog, &l->sockets, e);

@@ -6,6 +6,7 @@
 
 #include "base/panic.h"
 #include "server/pending.h"
+#include "server/sentinel_open.h"
 
 const struct local_row local_rows[] = {
     {"ping", local_ping, true, false},
@@ -156,6 +157,8 @@ const size_t local_row_count = ARRAY_COUNT(local_rows);
 void local_execute(struct server *s, struct conn *c, struct exec *x)
 {
     CHECK(c != NULL);
+    if (c->is_sentinel && sentinel_open_execute(s, x))
+        return;
     const struct command_info *info = commands_info_of(s->commands, x->command);
     if (info->local != NULL)
         info->local->run(s, c, x);

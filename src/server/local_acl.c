@@ -63,6 +63,7 @@ void local_auth(struct server *s, struct conn *c, struct exec *x)
 static void reply_hello(struct conn *c, struct exec *x)
 {
     const char *zone = c->server->config.availability_zone;
+    const char *mode = c->server->config.cluster_enabled ? "cluster" : "standalone";
     reply_map(x, 7u + (*zone != '\0'));
     reply_bulk_string(x, "server");
     reply_bulk_string(x, "redis");
@@ -73,7 +74,7 @@ static void reply_hello(struct conn *c, struct exec *x)
     reply_bulk_string(x, "id");
     reply_int64(x, (int64_t)c->id);
     reply_bulk_string(x, "mode");
-    reply_bulk_string(x, c->server->config.cluster_enabled ? "cluster" : "standalone");
+    reply_bulk_string(x, c->is_sentinel ? "sentinel" : mode);
     reply_bulk_string(x, "role");
     reply_bulk_string(x, follow_source(c->server) == NULL ? "master" : "replica");
     reply_bulk_string(x, "modules");
@@ -134,9 +135,9 @@ void local_hello(struct server *s, struct conn *c, struct exec *x)
         return;
     }
     session_set_name(&name, BYTES_NONE);
-    if (hello.has_auth && !login(c, x, hello.user, hello.password))
+    if (hello.has_auth && !c->is_sentinel && !login(c, x, hello.user, hello.password))
         return;
-    if (!c->session.is_authenticated && !acl_is_open(s)) {
+    if (!c->session.is_authenticated && !c->is_sentinel && !acl_is_open(s)) {
         reply_error(x, "NOAUTH HELLO must be called with the client already authenticated, "
                        "otherwise the HELLO AUTH <user> <pass> option can be used to authenticate "
                        "the client and select the RESP protocol version at the same time");

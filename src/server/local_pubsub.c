@@ -7,6 +7,7 @@
 #include "keyspace/keyspace.h"
 #include "resp/resp_write.h"
 #include "server/local.h"
+#include "server/sentinel_open.h"
 
 /* --- subscribing ------------------------------------------------------------------------------ */
 
@@ -43,9 +44,13 @@ static void subscribe(struct server *s, struct conn *c, struct exec *x, enum top
 {
     speak(s, x);
     for (uint32_t i = 1; i < x->arg_count; i++) {
+        if (c->is_sentinel && x->args[i].size > SENTINEL_CHANNEL_MAX) {
+            reply_errorf(x, "ERR a Sentinel's channel has at most %d bytes", SENTINEL_CHANNEL_MAX);
+            return;
+        }
         if (pubsub_subscribe(c, kind, x->args[i]) < 0) {
             reply_errorf(x, "ERR too many channels: at most %u of one connection, and of all",
-                         SUBSCRIPTIONS_MAX);
+                         pubsub_subscriptions_max(c));
             return;
         }
         confirm(c, x, kind, subscribed_words[kind], &x->args[i]);

@@ -5,6 +5,7 @@
 #include "base/panic.h"
 #include "command/glob.h"
 #include "resp/resp_write.h"
+#include "server/sentinel_open.h"
 #include "server/server.h"
 
 /* --- topics ----------------------------------------------------------------------------------- */
@@ -63,16 +64,21 @@ void pubsub_clear(struct pubsub *p)
     buf_clear(&p->scratch);
 }
 
+static struct topic *topic_find(const struct pubsub *p, enum topic_kind kind, struct bytes name)
+{
+    return topic_of_node(dict_find(&p->topics[kind], name));
+}
+
 struct topic *pubsub_topic(const struct server *s, enum topic_kind kind, struct bytes name)
 {
-    return topic_of_node(dict_find(&s->pubsub.topics[kind], name));
+    return topic_find(&s->pubsub, kind, name);
 }
 
 /* It, made if it is not there; NULL: there are too many. */
-static struct topic *topic_need(struct server *s, enum topic_kind kind, struct bytes name)
+static struct topic *topic_need(struct pubsub *p, enum topic_kind kind, struct bytes name)
 {
-    struct topic *t = pubsub_topic(s, kind, name);
-    if (t != NULL || s->pubsub.topics[kind].count >= TOPICS_MAX || name.size > UINT32_MAX)
+    struct topic *t = topic_find(p, kind, name);
+    if (t != NULL || p->topics[kind].count >= TOPICS_MAX || name.size > UINT32_MAX)
         return t;
     t = xcalloc(1, sizeof(*t) + name.size);
     t->kind = (uint8_t)kind;
@@ -80,29 +86,29 @@ static struct topic *topic_need(struct server *s, enum topic_kind kind, struct b
     if (name.size > 0)
         memcpy(t->name, name.data, name.size);
     queue_init(&t->subscriptions);
-    dict_add(&s->pubsub.topics[kind], &t->node);
+    dict_add(&p->topics[kind], &t->node);
     if (kind == TOPIC_PATTERN)
-        prefix_index_add(&s->pubsub.patterns, &t->entry, glob_prefix(name));
+        prefix_index_add(&p->patterns, &t->entry, glob_prefix(name));
     return t;
 }
 
-void pubsub_drop_unused(struct server *s, struct topic *t)
+void pubsub_drop_unused(struct pubsub *p, struct topic *t)
 {
     if (topic_count(t) == 0 && !t->is_news)
-        topic_free(&s->pubsub, t);
+        topic_free(p, t);
 }
 
 /* The one place where a topic's counts change. */
-static void count(struct server *s, struct topic *t, int64_t local, int64_t remote)
+static void count(struct pubsub *p, struct topic *t, int64_t local, int64_t remote)
 {
     const bool was_active = topic_count(t) > 0;
     t->local += (uint64_t)local;
     t->remote += (uint64_t)remote;
     const bool is_active = topic_count(t) > 0;
-    s->pubsub.active[t->kind] += (uint64_t)is_active - (uint64_t)was_active;
+    p->active[t->kind] += (uint64_t)is_active - (uint64_t)was_active;
     if (local != 0 && !t->is_news) {
         t->is_news = true;
-        queue_push_back(&s->pubsub.news, &t->news_node);
+        queue_push_back(&p->news, &t->news_node);
     }
 }
 
@@ -133,21 +139,21 @@ static struct remote_count *remote_of(struct topic *t, uint64_t node)
 
 static void remote_remove(struct server *s, struct topic *t, struct remote_count *remote)
 {
-    count(s, t, 0, -(int64_t)remote->count);
+    count(&s->pubsub, t, 0, -(int64_t)remote->count);
     *remote = t->remotes[--t->remote_count];
 }
 
 void pubsub_note_remote(struct server *s, const struct topic_news *news)
 {
     struct topic *t = news->count == 0 ? pubsub_topic(s, news->kind, news->name)
-                                       : topic_need(s, news->kind, news->name);
+                                       : topic_need(&s->pubsub, news->kind, news->name);
     if (t == NULL)
         return;
     struct remote_count *remote = remote_of(t, news->node);
     if (news->count == 0) {
         if (remote != NULL)
             remote_remove(s, t, remote);
-        pubsub_drop_unused(s, t);
+        pubsub_drop_unused(&s->pubsub, t);
         return;
     }
     if (remote == NULL) {
@@ -155,7 +161,7 @@ void pubsub_note_remote(struct server *s, const struct topic_news *news)
         remote = &t->remotes[t->remote_count++];
         *remote = (struct remote_count){.node = news->node};
     }
-    count(s, t, 0, (int64_t)news->count - (int64_t)remote->count);
+    count(&s->pubsub, t, 0, (int64_t)news->count - (int64_t)remote->count);
     remote->count = news->count;
 }
 
@@ -170,7 +176,7 @@ void pubsub_forget_node(struct server *s, uint64_t node)
             struct remote_count *remote = remote_of(t, node);
             if (remote != NULL)
                 remote_remove(s, t, remote);
-            pubsub_drop_unused(s, t);
+            pubsub_drop_unused(&s->pubsub, t);
         }
     }
 }
@@ -194,10 +200,20 @@ uint32_t pubsub_count(const struct conn *c)
     return c->subscriber.counts[TOPIC_CHANNEL] + c->subscriber.counts[TOPIC_PATTERN];
 }
 
+static struct pubsub *pubsub_of(const struct conn *c)
+{
+    return c->is_sentinel ? &c->server->sentinel.pubsub : &c->server->pubsub;
+}
+
+uint32_t pubsub_subscriptions_max(const struct conn *c)
+{
+    return c->is_sentinel ? SENTINEL_SUBSCRIPTIONS_MAX : SUBSCRIPTIONS_MAX;
+}
+
 static struct subscription *subscription_of(struct conn *c, struct topic *t)
 {
     const struct subscription_pair pair = {c, t};
-    struct dict_node *node = dict_find(&c->server->pubsub.pairs, bytes_of(&pair, sizeof(pair)));
+    struct dict_node *node = dict_find(&pubsub_of(c)->pairs, bytes_of(&pair, sizeof(pair)));
     return node == NULL ? NULL : container_of(node, struct subscription, in_pairs);
 }
 
@@ -208,46 +224,46 @@ static size_t subscription_bytes(const struct topic *t)
 
 int pubsub_subscribe(struct conn *c, enum topic_kind kind, struct bytes name)
 {
-    struct server *s = c->server;
-    struct topic *t = topic_need(s, kind, name);
+    struct pubsub *p = pubsub_of(c);
+    struct topic *t = topic_need(p, kind, name);
     if (t == NULL)
         return -1;
     if (subscription_of(c, t) != NULL)
         return 0;
-    if (c->subscriber.counts[kind] >= SUBSCRIPTIONS_MAX) {
-        pubsub_drop_unused(s, t);
+    if (c->subscriber.counts[kind] >= pubsub_subscriptions_max(c)) {
+        pubsub_drop_unused(p, t);
         return -1;
     }
     struct subscription *sub = xmalloc(sizeof(*sub));
     *sub = (struct subscription){.pair = {c, t}};
-    dict_add(&s->pubsub.pairs, &sub->in_pairs);
+    dict_add(&p->pairs, &sub->in_pairs);
     queue_push_back(&t->subscriptions, &sub->in_topic);
     queue_push_back(&c->subscriber.subscriptions[kind], &sub->in_conn);
     c->subscriber.counts[kind]++;
     c->subscriber.bytes += subscription_bytes(t);
-    s->pubsub.subscriptions++;
-    count(s, t, 1, 0);
+    p->subscriptions++;
+    count(p, t, 1, 0);
     return 1;
 }
 
 static void subscription_end(struct subscription *sub)
 {
     struct conn *c = sub->pair.conn;
-    struct server *s = c->server;
+    struct pubsub *p = pubsub_of(c);
     struct topic *t = sub->pair.topic;
-    dict_remove(&s->pubsub.pairs, &sub->in_pairs);
+    dict_remove(&p->pairs, &sub->in_pairs);
     queue_remove(&sub->in_topic);
     queue_remove(&sub->in_conn);
     c->subscriber.counts[t->kind]--;
     c->subscriber.bytes -= subscription_bytes(t);
-    s->pubsub.subscriptions--;
+    p->subscriptions--;
     free(sub);
-    count(s, t, -1, 0); /* news: it stays until they were told */
+    count(p, t, -1, 0); /* news: it stays until they were told */
 }
 
 bool pubsub_unsubscribe(struct conn *c, enum topic_kind kind, struct bytes name)
 {
-    struct topic *t = pubsub_topic(c->server, kind, name);
+    struct topic *t = topic_find(pubsub_of(c), kind, name);
     struct subscription *sub = t == NULL ? NULL : subscription_of(c, t);
     if (sub == NULL)
         return false;
@@ -281,69 +297,74 @@ static void write_message(struct buf *to, enum resp_protocol p, const struct top
     resp_bulk(to, m->text);
 }
 
-static uint64_t deliver_to(struct server *s, const struct topic *t, const struct message *m)
+static uint64_t deliver_to(struct pubsub *p, const struct topic *t, const struct message *m)
 {
     bool is_written[2] = {false, false};
     const struct queue_node *node = queue_first(&t->subscriptions);
     for (; node != NULL; node = queue_next(&t->subscriptions, node)) {
         struct conn *c = container_of(node, struct subscription, in_topic)->pair.conn;
         const int version = c->session.protocol == RESP3;
-        struct buf *bytes = &s->pubsub.message[version];
+        struct buf *bytes = &p->message[version];
         if (!is_written[version])
             write_message(bytes, version ? RESP3 : RESP2, t, m);
         is_written[version] = true;
         conn_push(c, buf_bytes(bytes));
     }
-    buf_recycle(&s->pubsub.message[0]);
-    buf_recycle(&s->pubsub.message[1]);
+    buf_recycle(&p->message[0]);
+    buf_recycle(&p->message[1]);
     return t->local;
 }
 
 /* Calls see() for each topic that gets m; returns the sum. */
-static uint64_t for_topics(struct server *s, const struct message *m,
-                           uint64_t (*see)(struct server *s, const struct topic *t,
+static uint64_t for_topics(struct pubsub *p, const struct message *m,
+                           uint64_t (*see)(struct pubsub *p, const struct topic *t,
                                            const struct message *m))
 {
     uint64_t sum = 0;
-    const struct topic *t = pubsub_topic(s, m->kind, m->channel);
+    const struct topic *t = topic_find(p, m->kind, m->channel);
     if (t != NULL)
-        sum += see(s, t, m);
+        sum += see(p, t, m);
     if (m->kind == TOPIC_SHARD)
         return sum;
     const struct prefix_entry *entry = NULL;
-    while ((entry = prefix_index_next(&s->pubsub.patterns, m->channel, entry)) != NULL) {
+    while ((entry = prefix_index_next(&p->patterns, m->channel, entry)) != NULL) {
         const struct topic *pattern = container_of(entry, struct topic, entry);
         if (glob_match(topic_name(pattern), m->channel, false))
-            sum += see(s, pattern, m);
+            sum += see(p, pattern, m);
     }
     return sum;
 }
 
-uint64_t pubsub_deliver(struct server *s, const struct message *m)
+uint64_t pubsub_deliver_in(struct pubsub *p, const struct message *m)
 {
-    return s->pubsub.subscriptions == 0 ? 0 : for_topics(s, m, deliver_to);
+    return p->subscriptions == 0 ? 0 : for_topics(p, m, deliver_to);
 }
 
-static uint64_t count_local(struct server *s, const struct topic *t, const struct message *m)
+uint64_t pubsub_deliver(struct server *s, const struct message *m)
 {
-    (void)s;
+    return pubsub_deliver_in(&s->pubsub, m);
+}
+
+static uint64_t count_local(struct pubsub *p, const struct topic *t, const struct message *m)
+{
+    (void)p;
     (void)m;
     return t->local;
 }
 
 uint64_t pubsub_local_receivers(const struct server *s, const struct message *m)
 {
-    return for_topics((struct server *)s, m, count_local);
+    return for_topics((struct pubsub *)&s->pubsub, m, count_local);
 }
 
-static uint64_t count_remote(struct server *s, const struct topic *t, const struct message *m)
+static uint64_t count_remote(struct pubsub *p, const struct topic *t, const struct message *m)
 {
-    (void)s;
+    (void)p;
     (void)m;
     return t->remote;
 }
 
 uint64_t pubsub_remote_receivers(const struct server *s, const struct message *m)
 {
-    return for_topics((struct server *)s, m, count_remote);
+    return for_topics((struct pubsub *)&s->pubsub, m, count_remote);
 }

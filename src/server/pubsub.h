@@ -87,6 +87,7 @@ void pubsub_init(struct pubsub *p);
 void pubsub_clear(struct pubsub *p); /* nobody subscribes any more */
 
 void subscriber_init(struct subscriber *s);
+uint32_t pubsub_subscriptions_max(const struct conn *c);
 /* 1: now it does; 0: it did; -1: too many. */
 int pubsub_subscribe(struct conn *c, enum topic_kind kind, struct bytes name);
 bool pubsub_unsubscribe(struct conn *c, enum topic_kind kind, struct bytes name);
@@ -102,6 +103,7 @@ struct message {
 };
 /* To this node's subscribers; returns how many. */
 uint64_t pubsub_deliver(struct server *s, const struct message *m);
+uint64_t pubsub_deliver_in(struct pubsub *p, const struct message *m);
 /* How many subscribers other nodes have told of. */
 uint64_t pubsub_local_receivers(const struct server *s, const struct message *m);
 uint64_t pubsub_remote_receivers(const struct server *s, const struct message *m);
@@ -131,7 +133,7 @@ void pubsub_note_remote(struct server *s, const struct topic_news *news);
 /* Nobody subscribes at node any more, as far as we know. */
 void pubsub_forget_node(struct server *s, uint64_t node);
 void pubsub_tell_all(struct server *s); /* every count is news */
-void pubsub_drop_unused(struct server *s, struct topic *t); /* frees it, if so */
+void pubsub_drop_unused(struct pubsub *p, struct topic *t); /* frees it, if so */
 /* The shard's host calls it: enum relay_kind. */
 void pubsub_relayed(struct server *s, uint64_t node, enum relay_kind kind, struct bytes bytes);
 

@@ -50,17 +50,23 @@ static bool tell_count(struct server *s, const struct topic *t)
     return shard_relay(s->shard, 0, buf_bytes(b));
 }
 
-void pubsub_tell(struct server *s)
+static void end_news(struct server *s, struct pubsub *p, bool tells)
 {
     struct queue_node *node;
-    while ((node = queue_first(&s->pubsub.news)) != NULL) {
+    while ((node = queue_first(&p->news)) != NULL) {
         struct topic *t = container_of(node, struct topic, news_node);
-        if (s->shard != NULL && !tell_count(s, t))
+        if (tells && !tell_count(s, t))
             return; /* no room in this turn */
         queue_remove(node);
         t->is_news = false;
-        pubsub_drop_unused(s, t);
+        pubsub_drop_unused(p, t);
     }
+}
+
+void pubsub_tell(struct server *s)
+{
+    end_news(s, &s->pubsub, s->shard != NULL);
+    end_news(s, &s->sentinel.pubsub, false);
 }
 
 static struct pubsub_node *node_of(struct server *s, uint64_t node)

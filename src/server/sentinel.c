@@ -186,6 +186,7 @@ static void tell_switch(struct server *s, void *context)
                    nodes[0].host, nodes[0].port);
         const struct message m = {.channel = BYTES("+switch-master"), .text = buf_bytes(&text)};
         pubsub_deliver(s, &m);
+        pubsub_deliver_in(&s->sentinel.pubsub, &m);
         buf_clear(&text);
     }
     snprintf(told->host, sizeof(told->host), "%s", nodes[0].host);

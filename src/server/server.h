@@ -160,6 +160,7 @@ struct server {
         char host[256];   /* "": none was told yet */
         uint16_t port;
         uint64_t ask_again_us; /* members were not known */
+        struct pubsub pubsub;  /* sentinel_open.h; other nodes are told nothing of it */
     } sentinel;
     struct key_changes key_changes;
     struct commands_info *commands;

@@ -25,6 +25,7 @@ void server_init(struct server *s)
     queue_init(&s->feeds);
     queue_init(&s->confirms);
     pubsub_init(&s->pubsub);
+    pubsub_init(&s->sentinel.pubsub);
     tracking_init(&s->tracking);
     arena_init(&s->arena);
     for (int log = 0; log < COMMAND_LOGS; log++)
@@ -82,6 +83,7 @@ void server_clear(struct server *s)
 {
     slots_free(s);
     pubsub_clear(&s->pubsub);
+    pubsub_clear(&s->sentinel.pubsub);
     tracking_clear(&s->tracking);
     for (int log = 0; log < COMMAND_LOGS; log++)
         slowlog_clear(&s->command_logs[log]);

@@ -5,7 +5,7 @@ import logging
 import re
 from typing import Any
 
-from avow import Cluster, Node, Skipped, free_ports, redis_py
+from avow import Client, Cluster, Node, Skipped, free_ports, redis_py
 from backup_tests import backup, check
 from shed_tests import refusal
 from snapshot_tests import wait_for
@@ -131,6 +131,61 @@ def a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next() -> None:
         assert sentinel.master_for("mymaster").set("k", "v") and sentinel.discover_slaves("mymaster")
 
 
+def form_with_sentinels(cluster: Cluster) -> list[tuple[str, int]]:
+    addresses = [("127.0.0.1", port) for port in free_ports(len(cluster.nodes))]
+    for node, (_, port) in zip(cluster.nodes, addresses):
+        node.options += ["--sentinel-port", str(port)]
+    cluster.form()
+    return addresses
+
+
+def an_open_sentinel_names_the_leader_and_its_changes_without_the_password() -> None:
+    redis = redis_py()
+    with Cluster(3, namespaces=False, options=["--sentinel-open", "yes"], steady_disk=True) as cluster:
+        addresses = form_with_sentinels(cluster)
+        leader, node = cluster.leader(), cluster.followers()[0]
+        admin, listener = Client(node.address), Client(addresses[node.number - 1])
+        assert listener.call("PSUBSCRIBE", "*") == [b"psubscribe", b"*", 1]
+        admin.call("CONFIG", "SET", "notify-keyspace-events", "KEA")
+        admin.call("ACL", "SETUSER", "default", ">secret", "resetchannels", "&+*")
+        for own in ({}, {"password": "of the former Sentinels"}):
+            assert redis.Sentinel(addresses, sentinel_kwargs=own).master_for("mymaster", password="secret").set("k", "v")
+        assert admin.call("PUBLISH", "+switch-master", "private") == admin.call("PUBSUB", "NUMPAT") == 0
+        leader.kill()
+        assert listener.receive()[3].startswith(b"mymaster 127.0.0.1 %d 127.0.0.1 " % leader.port)
+        assert listener.call("PUNSUBSCRIBE") == [b"punsubscribe", b"*", 0]
+
+
+def an_open_sentinel_has_nothing_else_whatever_the_password() -> None:
+    allowed = {"auth", "hello", "info", "ping", "psubscribe", "punsubscribe", "quit", "role", "subscribe", "unsubscribe",
+               "client|id", "client|getname", "client|setname", "client|setinfo"}
+    with Cluster(1, namespaces=False, options=["--sentinel-open", "yes"]) as cluster:
+        client = Client(form_with_sentinels(cluster)[0])
+        admin = Client(cluster.nodes[0].address)
+        names = {name.decode() for name in admin.call("COMMAND", "LIST") if not name.startswith(b"sentinel")}
+        for password in ("", "secret"):
+            admin.call("CONFIG", "SET", "requirepass", password)
+            assert client.call("AUTH", "secret") == b"OK" and b"sentinel" in client.call("HELLO", 2, "AUTH", "default", "secret")
+            for name in names - allowed:
+                assert refusal(client, *name.split("|")).startswith("ERR unknown command"), name
+        assert client.call("ROLE") == [b"sentinel", [b"mymaster"]]
+        assert re.findall(rb"(\w+):", client.call("INFO", "everything")) == [b"redis_version", b"redis_mode", b"sentinel_masters"]
+        assert "at most 256" in refusal(client, "SUBSCRIBE", "c" * 257)
+        assert [client.call("SUBSCRIBE", i)[2] for i in range(1, 33)] == list(range(1, 33))
+        assert "at most 32" in refusal(client, "SUBSCRIBE", "more")
+        assert cluster.nodes[0].terminate() == 0
+
+
+def the_sentinel_port_asks_for_the_password_by_default() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        address = form_with_sentinels(cluster)[0]
+        cluster.nodes[0].call("CONFIG", "SET", "requirepass", "secret")
+        client = Client(address)
+        assert refusal(client, "SENTINEL", "MASTERS").startswith("NOAUTH")
+        assert client.call("AUTH", "secret") == b"OK" and client.call("GET", "formed") == b"1"
+
+
 TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_address_of_bind, each_node_may_have_any_ports,
          sentinel_names_a_node_that_announces_no_host, a_node_that_is_cut_off_or_removed_draws_no_clients,
-         a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next]
+         a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next, the_sentinel_port_asks_for_the_password_by_default,
+         an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password]
