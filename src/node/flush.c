@@ -27,6 +27,7 @@
 /* A flush starts at this part of the cache's size: a key that changes often is then written once.
  * With a quarter MSET was 12 % slower, and memory the same. */
 #define DIRTY_SHARE 2
+#define REPLAY_SHARE 12 /* this part of flush-interval spent in apply starts one, too */
 #define PACE_BYTES ((uint64_t)32 << 10) /* between two pauses */
 #define LOOK_BYTES ((uint64_t)1 << 20)  /* between two looks at the compactions */
 #define PAUSE_US_MAX 1000000            /* behind a large row */
@@ -195,7 +196,7 @@ static void start(struct shard *s)
         .is_short_of_space = s->space_own != SPACE_PLENTY,
     };
     s->flushed_us = s->now_us;
-    s->log_bytes = 0;
+    s->log_bytes = s->replay_us = 0;
     s->flush_wanted = false;
     shrink_flush_begins(s);
     s->o.workers.submit(s->o.workers.context, WORKER_FLUSH, &f->job);
@@ -223,6 +224,8 @@ static bool is_wanted(const struct shard *s, const struct cache_stats *stats)
     if (s->flush_wanted || cache_is_pressed(s->cache) || s->log_bytes >= s->o.flush_log_bytes)
         return true;
     if (stats->dirty_bytes >= stats->size_bytes / DIRTY_SHARE)
+        return true;
+    if (s->replay_us > s->o.flush_interval_ms * 1000 / REPLAY_SHARE)
         return true;
     return s->now_us >= s->flushed_us + wait_us(s, stats);
 }

@@ -186,6 +186,24 @@ static void a_read_may_wait_for_the_disk_and_then_for_an_expiry(void **state)
     assert_string_equal(sw_reply(&slow), "$-1\r\n");
 }
 
+static void slow_writes_are_flushed_before_their_replay_would_take_long(void **state)
+{
+    (void)state;
+    size_t flushes = 0;
+    w.on_done = take_time;
+    for (size_t i = 0; i < 300; i++) { /* 7.5 s */
+        const uint64_t durable = w.durable;
+        sw_write(&w, &requests[i], "INCR n");
+        while (!requests[i].done) {
+            w.now_us += 1000;
+            sw_round(&w);
+        }
+        sw_work(&w);
+        flushes += w.durable != durable;
+    }
+    assert_int_equal(flushes, 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -193,6 +211,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(confirmed_reads_wait_for_their_turn),
         TEST(connections_take_turns_and_each_keeps_its_order),
+        TEST(slow_writes_are_flushed_before_their_replay_would_take_long),
         TEST(apply_keeps_up_beside_slow_reads),
         TEST(a_slow_command_costs_others_time_and_no_error),
         TEST(a_lost_majority_is_still_told_behind_it),
