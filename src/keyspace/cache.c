@@ -500,6 +500,8 @@ void cache_del(struct cache *c, struct bytes key)
     row->is_absent = true;
     c->gone_rows++;
     end_change(c, row, &change);
+    if (row->is_new)
+        c->level.reclaim.gone_bytes += row_bytes(row);
 }
 
 /* --- eviction -------------------------------------------------------------------------------- */
@@ -622,6 +624,7 @@ void cache_turn(struct cache *c)
     if (c->cut != NULL)
         cache_clean_some(c, c->size_bytes == 0 ? SIZE_MAX
                                                : CLEAN_PER_TURN + c->cut->level.dirty_count / 1024);
+    cache_reclaim(c);
     evict(c);
     give_buckets_back(c);
     cache_trim_windows(c);

@@ -227,24 +227,6 @@ static void find_place(struct cache_cursor *cursor, struct cache_walk *w, const 
     enter(cursor, w, other_group(l, key, from_end(cursor), cursor->direction));
 }
 
-/* Takes the row where the walk stands out of its group, with those beside it that are gone too. */
-static void drop_gone(struct cache *c, const struct cache_walk *w, struct level *l)
-{
-    struct group *group = w->group;
-    const struct sorted_chunk *chunk = group->rows.chunks[w->chunk];
-    size_t from = w->slot, to = w->slot + 1;
-    while (from > 0 && row_is_gone(row_of(chunk->items[from - 1].node)))
-        from--;
-    while (to < chunk->count && row_is_gone(row_of(chunk->items[to].node)))
-        to++;
-    for (size_t i = from; i < to; i++)
-        row_of(chunk->items[i].node)->is_unordered = true;
-    sorted_remove(&group->rows, (struct sorted_position){w->chunk, from}, to - from);
-    if (group->rows.chunk_count == 0)
-        level_drop_group(l, group);
-    c->passed += to - from;
-}
-
 /* The level's next row that is not gone, NULL at the end. */
 static struct row *peek(struct cache_cursor *cursor, int i)
 {
@@ -262,7 +244,7 @@ static struct row *peek(struct cache_cursor *cursor, int i)
         struct row *row = row_of(sorted_at(&w->group->rows, p));
         if (!row_is_gone(row))
             return row;
-        drop_gone(cursor->cache, w, l);
+        cursor->cache->passed += level_drop_gone(l, w->group, p);
     }
 }
 

@@ -66,8 +66,11 @@ struct group *level_group(const struct level *l, struct bytes key)
     return slot == NULL ? NULL : group_of(table_node(slot));
 }
 
-static struct group *level_make_group(struct level *l, struct bytes prefix, uint32_t hash)
+static struct group *level_need_group(struct level *l, struct bytes prefix, uint32_t hash)
 {
+    struct table_slot *slot = table_find(&l->groups, prefix, hash);
+    if (slot != NULL)
+        return group_of(table_node(slot));
     struct group *group = xmalloc(sizeof(*group) + prefix.size);
     *group = (struct group){.node = {(uint32_t)prefix.size}, .rows.common = prefix.size};
     memcpy(group->key, prefix.data, prefix.size);
@@ -101,18 +104,46 @@ void level_add_again(struct level *l, struct row *row)
     CHECK(row->is_unordered);
     row->is_unordered = false;
     l->additions++;
-    add_to_group(l, level_group(l, row_key(row)), row);
+    const struct bytes prefix = group_prefix(row_key(row));
+    add_to_group(l, level_need_group(l, prefix, table_hash(prefix)), row);
 }
 
-void level_drop_group(struct level *l, struct group *group)
+void level_drop_if_empty(struct level *l, struct group *group)
 {
     CHECK(!group->is_unordered);
+    if (group->rows.chunk_count > 0 || group->rows.pending.top != NULL)
+        return;
     const struct bytes key = bytes_of(group->key, group->node.key_size);
     sorted_settle(&l->order, GROUP_KEY);
     const struct sorted_position p = sorted_seek(&l->order, key, GROUP_KEY);
     CHECK(sorted_at(&l->order, p) == &group->node);
     sorted_remove(&l->order, p, 1);
     group->is_unordered = true;
+}
+
+size_t level_drop_gone(struct level *l, struct group *group, struct sorted_position p)
+{
+    const struct sorted_chunk *chunk = group->rows.chunks[p.chunk];
+    size_t from = p.slot, to = p.slot + 1;
+    while (from > 0 && row_is_gone(row_of(chunk->items[from - 1].node)))
+        from--;
+    while (to < chunk->count && row_is_gone(row_of(chunk->items[to].node)))
+        to++;
+    for (size_t i = from; i < to; i++)
+        row_of(chunk->items[i].node)->is_unordered = true;
+    sorted_remove(&group->rows, (struct sorted_position){p.chunk, from}, to - from);
+    level_drop_if_empty(l, group);
+    return to - from;
+}
+
+void level_free_group(struct level *l, struct group *group)
+{
+    CHECK(group->is_unordered);
+    const struct bytes key = bytes_of(group->key, group->node.key_size);
+    const uint32_t hash = table_hash(key);
+    table_remove(&l->groups, hash, table_find(&l->groups, key, hash));
+    sorted_clear(&group->rows);
+    free(group);
 }
 
 /* The rows that were added last, oldest first. */
@@ -144,9 +175,7 @@ void level_group_rows(struct level *l)
     table_ask_items(&l->groups, hashes, count);
     for (uint32_t i = 0; i < count; i++) {
         const struct bytes prefix = group_prefix(row_key(row_of(rows[i])));
-        struct table_slot *slot = table_find(&l->groups, prefix, hashes[i]);
-        groups[i] = slot != NULL ? group_of(table_node(slot))
-                                 : level_make_group(l, prefix, hashes[i]);
+        groups[i] = level_need_group(l, prefix, hashes[i]);
         sorted_ask(&groups[i]->rows);
     }
     for (uint32_t i = 0; i < count; i++)

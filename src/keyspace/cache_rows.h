@@ -18,7 +18,8 @@
  * GROUPS split the rows of a level by the beginning of their key, so that a walk sorts only what it
  * passes: rows of one object; of 1/4096 of a database's keys; of a minute of the expiry index. Rows
  * go to theirs some hundred at once, or when a walk begins. A row that was made and deleted since
- * the last cut is gone: a walk that comes to it takes it out of its group, and no cut writes it.
+ * the last cut is gone: a walk that comes to it takes it out of its group, no cut writes it, and
+ * cache_reclaim() frees it.
  *
  * THREADS. The flush worker reads of frozen rows: key, value, epoch, is_absent, is_outside, is_new;
  * and its own struct cache_cut. The data loop writes none of these while the cut runs (the marks
@@ -42,6 +43,7 @@
 struct group {
     struct table_node node; /* its key: what the keys of its rows begin with */
     struct sorted rows;
+    uint32_t pass;     /* the last of cache_reclaim() that has looked at its pending rows */
     bool is_unordered; /* has no row in order, and stands in no order itself */
     uint8_t key[];
 };
@@ -50,14 +52,22 @@ struct group {
 
 #define UNGROUPED_MAX TABLE_ASK_MAX /* rows at once: the memory brings their groups side by side */
 
+struct reclaim {
+    struct pile_walk walk; /* of level.dirty */
+    size_t gone_bytes;     /* since the last pass began, */
+    size_t paced_bytes;    /* of them before the last slice */
+    uint32_t pass;
+};
+
 /* Rows that one cut takes, or has taken. */
 struct level {
     struct pile dirty;
-    size_t dirty_count; /* of all that were added, also when the pile shrinks again */
+    size_t dirty_count; /* of the pile; a cut keeps it while its pile is freed */
     uint64_t additions; /* to groups: of these, and of rows that came back */
     struct table groups;
     struct sorted order; /* of the groups */
     uint32_t ungrouped;  /* rows on top of dirty that are in no group yet */
+    struct reclaim reclaim;
 };
 
 #define FILE_ROW_OVERHEAD 16 /* of a row in a file: sizes, number, share of index and filter */
@@ -242,7 +252,10 @@ void level_add(struct level *l, struct row *row);
 /* A row of the level that is_unordered has a value again. */
 void level_add_again(struct level *l, struct row *row);
 /* A group without rows leaves the order of groups, until it gets some. */
-void level_drop_group(struct level *l, struct group *group);
+void level_drop_if_empty(struct level *l, struct group *group);
+/* Takes the gone row at p out of its group, with those beside it that are gone too: how many. */
+size_t level_drop_gone(struct level *l, struct group *group, struct sorted_position p);
+void level_free_group(struct level *l, struct group *group); /* one that is_unordered */
 
 /* The group of key, NULL if the level has none. */
 struct group *level_group(const struct level *l, struct bytes key);
@@ -251,6 +264,7 @@ struct bytes group_prefix(struct bytes key);
 void level_group_rows(struct level *l);
 
 void cache_clean_some(struct cache *c, size_t limit);
+void cache_reclaim(struct cache *c); /* a slice */
 void cache_sweep_gone_rows(struct cache *c);
 
 #endif

@@ -1,7 +1,7 @@
 noinst_LIBRARIES += libkeyspace.a
 libkeyspace_a_SOURCES = \
 	%D%/access.h %D%/access.c %D%/table.h %D%/table.c %D%/sorted.h %D%/sorted.c \
-	%D%/gaps.h %D%/gaps.c %D%/ranges.h %D%/ranges.c %D%/cache_range.c %D%/cache_savepoint.c \
+	%D%/gaps.h %D%/gaps.c %D%/ranges.h %D%/ranges.c %D%/cache_range.c %D%/cache_reclaim.c %D%/cache_savepoint.c \
 	%D%/cache_view.c %D%/view.h %D%/view.c \
 	%D%/cache.h %D%/cache_row.h %D%/cache_rows.h %D%/cache.c %D%/cache_cut.c %D%/cache_cursor.c %D%/cache_image.c \
 	%D%/cache_warm.c %D%/cache_windows.c %D%/cache_sample.c %D%/cut_order.h %D%/cut_order.c \
@@ -13,7 +13,7 @@ libkeyspace_a_SOURCES = \
 	%D%/read_keys.h %D%/slot_counts.h %D%/slot_counts.c %D%/key_sizes.h %D%/key_sizes.c %D%/front.h %D%/front.c %D%/expire.h %D%/expire.c %D%/evict.h %D%/evict.c %D%/graveyard.h %D%/graveyard.c \
 	%D%/grave_survey.h %D%/grave_survey.c
 
-KEYSPACE_TESTS = tests/unit/test_access tests/unit/test_table tests/unit/test_cut_order tests/unit/test_gaps tests/unit/test_cache tests/unit/test_deleted_rows tests/unit/test_keyspace tests/unit/test_object tests/unit/test_fences tests/unit/test_front tests/unit/test_key_sizes tests/unit/test_evict \
+KEYSPACE_TESTS = tests/unit/test_access tests/unit/test_table tests/unit/test_cut_order tests/unit/test_gaps tests/unit/test_cache tests/unit/test_reclaim tests/unit/test_deleted_rows tests/unit/test_keyspace tests/unit/test_object tests/unit/test_fences tests/unit/test_front tests/unit/test_key_sizes tests/unit/test_evict \
 	tests/unit/test_graveyard tests/unit/test_join tests/fuzz/fuzz_object
 check_PROGRAMS += $(KEYSPACE_TESTS)
 KEYSPACE_LIBS = libkeyspace.a libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
@@ -37,6 +37,10 @@ tests_unit_test_gaps_LDADD = $(KEYSPACE_LIBS)
 tests_unit_test_cache_SOURCES = tests/unit/test_cache.c tests/unit/test.h
 tests_unit_test_cache_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_cache_LDADD = $(KEYSPACE_LIBS) -lpthread
+
+tests_unit_test_reclaim_SOURCES = tests/unit/test_reclaim.c tests/unit/test.h
+tests_unit_test_reclaim_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_reclaim_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_deleted_rows_SOURCES = tests/unit/test_deleted_rows.c tests/unit/test.h \
 	tests/unit/kv_place.h

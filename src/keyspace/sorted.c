@@ -10,6 +10,7 @@
 #include "base/panic.h"
 
 #define FIRST_CAPACITY 8
+#define WALK_AHEAD 8 /* nodes that the memory brings meanwhile */
 #define RADIX_MIN 32 /* fewer items are sorted by comparisons */
 #define PART_FIRST 8u /* nodes in the first part of a pile: many sets are small. It has 80 bytes, */
 #define PART_LAST 638u /* and the last ones 5120: sizes that the allocator has */
@@ -83,6 +84,43 @@ void pile_clear(struct pile *p)
         pile_drop_part(p);
 }
 
+size_t pile_count(const struct pile *p)
+{
+    size_t count = 0;
+    for (const struct pile_part *part = p->top; part != NULL; part = part->below)
+        count += pile_part_count(p, part);
+    return count;
+}
+
+struct table_node **pile_walk_next(struct pile_walk *w)
+{
+    struct table_node **place = &w->part->nodes[--w->left];
+    if (w->left >= WALK_AHEAD)
+        node_ask(place[-WALK_AHEAD]);
+    if (w->left == 0 && (w->part = w->part->below) != NULL)
+        w->left = w->part->capacity;
+    return place;
+}
+
+void pile_remove(struct pile *p, struct table_node **place)
+{
+    *place = p->top->nodes[p->count - 1];
+    pile_take(p);
+}
+
+void pile_remove_if(struct pile *p, bool (*goes)(struct table_node *n))
+{
+    struct pile kept = {0};
+    for (struct pile_walk w = pile_walk(p); w.part != NULL;) {
+        struct table_node *n = *pile_walk_next(&w);
+        if (!goes(n))
+            pile_add(&kept, n);
+    }
+    pile_clear(p);
+    while (kept.top != NULL)
+        pile_add(p, pile_take(&kept));
+}
+
 /* --- sorting ---------------------------------------------------------------------------------- */
 
 static int compare(const void *a, const void *b, void *context)
@@ -106,9 +144,7 @@ static bool is_rising(const struct sorted_item *items, size_t count, size_t key_
 static struct sorted_item *take_all(struct sorted *s, size_t *count, size_t key_offset)
 {
     struct pile *p = &s->pending;
-    *count = 0;
-    for (const struct pile_part *part = p->top; part != NULL; part = part->below)
-        *count += pile_part_count(p, part);
+    *count = pile_count(p);
     struct sorted_item *items = xmalloc(*count * sizeof(*items));
     for (size_t i = 0; i < *count; i++) {
         items[i].node = pile_take(p);

@@ -8,7 +8,8 @@
  * An item has the first bytes in which keys differ, so that hardly any key is looked at, which lie
  * all over the memory.
  *
- * Nodes are taken out only where a walk comes to them; a set is dropped as a whole. */
+ * Nodes are taken out only where a walk or cache_reclaim() comes to them;
+ * a set is dropped as a whole. */
 
 #ifndef KEYSPACE_SORTED_H
 #define KEYSPACE_SORTED_H
@@ -48,6 +49,23 @@ void pile_add(struct pile *p, struct table_node *n);
 struct table_node *pile_take(struct pile *p); /* NULL: it is empty */
 void pile_drop_part(struct pile *p);    /* the one on top, of one that is not empty */
 void pile_clear(struct pile *p);        /* the nodes are the caller's */
+size_t pile_count(const struct pile *p);
+
+/* Down a pile. Meanwhile nodes may be added, and those that it has come by removed. */
+struct pile_walk {
+    struct pile_part *part; /* NULL: at the end */
+    size_t left;            /* of its nodes */
+};
+
+static inline struct pile_walk pile_walk(const struct pile *p)
+{
+    return (struct pile_walk){p->top, p->count};
+}
+
+struct table_node **pile_walk_next(struct pile_walk *w);
+void pile_remove(struct pile *p, struct table_node **place); /* the top node takes its place */
+/* The others keep their order. */
+void pile_remove_if(struct pile *p, bool (*goes)(struct table_node *n));
 
 struct sorted {
     struct pile pending;
@@ -83,7 +101,7 @@ void sorted_settle(struct sorted *s, size_t key_offset);
  * the processor has them cached, and spares the first walk of a long list or stream a pause. */
 void sorted_keep_up(struct sorted *s, size_t key_offset);
 
-/* The first node >= key, which begins like all; may be the end. s is settled. */
+/* The first node >= key, which begins like all; may be the end. Pending ones do not count. */
 struct sorted_position sorted_seek(const struct sorted *s, struct bytes key, size_t key_offset);
 
 /* Takes out count nodes of one chunk, from p on. */
