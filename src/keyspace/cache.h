@@ -191,7 +191,8 @@ uint64_t cache_cursor_leap(struct cache_cursor *cursor, uint64_t count, struct b
 void cache_cursor_close(struct cache_cursor *cursor);
 
 /* The rows that begin with one of prefixes (size:4 bytes ...), as they are now. NULL: more than
- * about dirty_max of them are not in the store yet. Close it before the cache is reset.
+ * about dirty_max of them are not in the store yet, or the open views have copied more than the
+ * cache holds. Close it before the cache is reset.
  * part_of: how many bytes of the value of such a row are copied; NULL: all. */
 struct cache_view;
 typedef size_t cache_view_part(struct bytes key, struct bytes value);

@@ -7,6 +7,8 @@
 
 #define GROUP_KEY offsetof(struct group, key)
 
+#define COPIED_BYTES_MIN ((size_t)16 << 20) /* that views may have, however small the cache */
+
 enum { COPY_PUT, COPY_DEL, COPY_RANGE };
 
 struct cache_view {
@@ -14,6 +16,7 @@ struct cache_view {
     struct kv *snapshot;
     struct buf prefixes; /* size:4 bytes ... */
     struct buf copies;   /* kind:1 size:4 key size:4 value, or the end of a range; ranges first */
+    size_t copied_bytes; /* their size at first: the reader has them until the end */
 };
 
 /* Counts dirty rows, or with copies not NULL copies them. */
@@ -89,10 +92,18 @@ static size_t pass_all(struct pass p, struct bytes prefixes)
     return p.rows;
 }
 
+static bool has_room_for_a_view(const struct cache *c)
+{
+    size_t bytes = 0;
+    for (struct queue_node *n = queue_first(&c->views); n != NULL; n = queue_next(&c->views, n))
+        bytes += container_of(n, struct cache_view, node)->copied_bytes;
+    return bytes < MAX(c->size_bytes, COPIED_BYTES_MIN);
+}
+
 struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_t dirty_max,
                                    cache_view_part *part_of)
 {
-    if (pass_all((struct pass){.cache = c}, prefixes) > dirty_max)
+    if (!has_room_for_a_view(c) || pass_all((struct pass){.cache = c}, prefixes) > dirty_max)
         return NULL;
     struct cache_view *v = xcalloc(1, sizeof(*v));
     v->snapshot = kv_snapshot(c->kv);
@@ -101,6 +112,7 @@ struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_
         if (c->ranges.all[i].epoch > c->clean_epoch)
             append_copy(&v->copies, COPY_RANGE, c->ranges.all[i].from, c->ranges.all[i].to);
     pass_all((struct pass){.cache = c, .copies = &v->copies, .part_of = part_of}, prefixes);
+    v->copied_bytes = v->copies.size;
     queue_push_back(&c->views, &v->node);
     return v;
 }

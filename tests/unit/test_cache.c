@@ -1250,6 +1250,31 @@ static void a_slice_from_before_a_flush_or_a_new_beginning_is_ignored(void **sta
     kv_mem_disk_free(disk);
 }
 
+static void open_views_copy_about_as_much_as_the_cache_holds(void **state)
+{
+    (void)state;
+    struct kv_mem_disk *disk = kv_mem_disk_new(1);
+    struct kv *kv = store_new(disk);
+    struct cache *c = cache_new(kv, 20 << 20);
+    struct cache_view *views[3];
+    struct buf prefixes = {0};
+    buf_append_sized(&prefixes, BYTES("K"));
+    memset(cache_put_space(c, BYTES("Ka"), 8 << 20), 0, 8 << 20);
+    for (int round = 0; round < 2; round++) {
+        for (size_t i = 0; i < ARRAY_COUNT(views); i++) {
+            views[i] = cache_view_open(c, buf_bytes(&prefixes), SIZE_MAX, NULL);
+            assert_non_null(views[i]);
+        }
+        assert_null(cache_view_open(c, buf_bytes(&prefixes), SIZE_MAX, NULL));
+        for (size_t i = 0; i < ARRAY_COUNT(views); i++)
+            cache_view_close(views[i]);
+    }
+    buf_clear(&prefixes);
+    cache_free(c);
+    kv_close(kv);
+    kv_mem_disk_free(disk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1270,6 +1295,7 @@ int main(void)
         cmocka_unit_test(a_small_walk_asks_the_store_once_after_each_flush),
         cmocka_unit_test(rows_that_are_evicted_while_the_store_is_read_are_found),
         cmocka_unit_test(a_slice_from_before_a_flush_or_a_new_beginning_is_ignored),
+        cmocka_unit_test(open_views_copy_about_as_much_as_the_cache_holds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
