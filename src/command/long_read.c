@@ -22,6 +22,7 @@
 struct part {
     struct long_read *read;
     struct view *view;
+    void (*run)(struct exec *x);
     struct exec exec;
     struct settings settings;
     struct prng chance;
@@ -69,6 +70,7 @@ static bool add_part(struct exec *x, struct view *view)
     p->read = x->long_read;
     p->read->parts[p->read->count++] = p;
     p->view = view;
+    p->run = x->command->run;
     p->settings = *x->settings;
     arena_init(&p->arena);
     struct bytes *args = arena_alloc(&p->arena, x->arg_count * sizeof(*args));
@@ -145,6 +147,11 @@ bool long_read_takes_unnamed(struct exec *x, uint64_t count)
     return add_part(x, view_open_all(x->keyspace, x->db, DIRTY_ROWS + work));
 }
 
+void long_read_set_run(struct exec *x, void (*run)(struct exec *x))
+{
+    x->long_read->parts[x->long_read->count - 1]->run = run;
+}
+
 void long_read_leave_out(struct exec *x, const struct reply *before, size_t size)
 {
     x->long_read->parts[x->long_read->count - 1]->at = size;
@@ -188,7 +195,7 @@ static void run_part(struct part *p, const struct long_read_worker *w)
     x->reply.size_max = p->read->reply.size_max;
     x->arena = &arena;
     x->keyspace = view_enter(p->view);
-    x->command->run(x);
+    p->run(x);
     view_leave(p->view);
     arena_clear(&arena);
     x->arena = NULL;

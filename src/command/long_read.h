@@ -38,6 +38,9 @@ static inline bool long_read_takes_rest(struct exec *x, const struct object *o, 
     return (count & (count - 1)) == 0 && long_read_takes_part(x, o, 2 * count);
 }
 
+/* After it was taken, for a command that the host answers: what the worker runs in its place. */
+void long_read_set_run(struct exec *x, void (*run)(struct exec *x));
+
 /* Before each key of a database that it comes to, which can take minutes. false: nobody wants the
  * reply any more, the command may end with any. */
 bool long_read_goes_on(struct exec *x);

@@ -8,10 +8,14 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
+#include "command/long_read.h"
 #include "server/cluster_nodes.h"
 #include "server/node.h"
+#include "server/route.h"
 
 #define SLOT_LAST (KEYSPACE_SLOTS - 1)
+#define SLOT_KEYS_FEW 128 /* GETKEYSINSLOT reads so many in the data loop in any case */
+#define COLD_KEY_COST 16  /* keys in memory that take as long as one that may be on the disk */
 
 /* --- CLUSTER SLOTS, SHARDS, NODES ------------------------------------------------------------- */
 
@@ -154,26 +158,6 @@ static bool take_slot(struct exec *x, int64_t *slot)
     return arg_int64_range(x, 2, slots, slot, "ERR Invalid slot");
 }
 
-/* Names of at most max keys of the slot, appended by their sizes; how many there are. */
-static uint64_t walk_slot(struct server *s, uint64_t slot, uint64_t max, struct buf *names)
-{
-    struct keyspace *k = shard_keyspace(s->shard);
-    struct key_cursor cursor;
-    struct bytes name;
-    uint64_t position, count = 0;
-    enum type type;
-    const bool has_begun = keyspace_look_begin(k);
-    keyspace_walk(k, &cursor, 0, slot << KEYSPACE_SLOT_SHIFT);
-    while (count < max && key_cursor_next(&cursor, &name, &position, &type) &&
-           position >> KEYSPACE_SLOT_SHIFT == slot) {
-        count++;
-        buf_append_sized(names, name);
-    }
-    key_cursor_close(&cursor);
-    keyspace_look_end(k, has_begun);
-    return count;
-}
-
 /* From slot first to last, in their order. By a walk while an older state is not counted yet. */
 static void count_slots(struct server *s, uint32_t first, uint32_t last, struct slot_keys *counts)
 {
@@ -207,21 +191,71 @@ static void count_keys(struct server *s, struct exec *x)
     reply_int64(x, (int64_t)count.keys);
 }
 
-static void get_keys(struct server *s, struct exec *x)
+static bool take_slot_and_count(struct exec *x, int64_t *slot, int64_t *max)
 {
     static const int64_t counts[] = {0, INT32_MAX};
-    int64_t slot, max;
-    struct buf names = {0};
-    if (!take_slot(x, &slot) || !arg_int64_range(x, 3, counts, &max, "ERR Invalid number of keys"))
+    return take_slot(x, slot) && arg_int64_range(x, 3, counts, max, "ERR Invalid number of keys");
+}
+
+static void reply_keys_of(struct keyspace *k, struct exec *x)
+{
+    struct key_cursor cursor;
+    struct bytes name;
+    uint64_t position;
+    int64_t slot, max, count = 0;
+    enum type type;
+    if (!take_slot_and_count(x, &slot, &max))
         return;
-    const uint64_t count =
-        s->shard == NULL ? 0 : walk_slot(s, (uint64_t)slot, (uint64_t)max, &names);
-    struct reader r;
-    reader_init(&r, buf_bytes(&names));
-    reply_array(x, count);
-    for (uint64_t i = 0; i < count; i++)
-        reply_bulk(x, reader_sized(&r));
-    buf_clear(&names);
+    const size_t begun = reply_array_begin(x);
+    keyspace_walk(k, &cursor, 0, (uint64_t)slot << KEYSPACE_SLOT_SHIFT);
+    while (count < max && long_read_goes_on(x) &&
+           key_cursor_next(&cursor, &name, &position, &type) &&
+           position >> KEYSPACE_SLOT_SHIFT == (uint64_t)slot) {
+        count++;
+        reply_bulk(x, name);
+    }
+    key_cursor_close(&cursor);
+    reply_array_end(x, begun, (size_t)count);
+}
+
+static void get_keys_in_worker(struct exec *x)
+{
+    reply_keys_of(x->keyspace, x);
+}
+
+/* Only a read can become a long one. So the command is sent as one, and comes here again. */
+static bool leaves_to_worker(struct server *s, struct exec *x, uint64_t count)
+{
+    if (x->in_exec || x->in_script || count <= SLOT_KEYS_FEW)
+        return false;
+    const struct request read = {.kind = REQ_COMMAND, .flags = REQUEST_READ, .user = ACL_NODE_USER,
+                                 .args = x->args, .arg_count = x->arg_count};
+    if (x->keyspace == NULL)
+        return confirm_may_ask(s) && !confirm_is_vain(s) && route_read(s->running, &read);
+    const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
+    if (!long_read_takes_keys(x, is_in_memory ? count : COLD_KEY_COST * count))
+        return false;
+    long_read_set_run(x, get_keys_in_worker);
+    return true;
+}
+
+static void get_keys(struct server *s, struct exec *x)
+{
+    int64_t slot, max;
+    struct slot_keys all;
+    if (!take_slot_and_count(x, &slot, &max))
+        return;
+    if (s->shard == NULL) {
+        reply_array(x, 0);
+        return;
+    }
+    struct keyspace *k = shard_keyspace(s->shard);
+    const bool is_counted = keyspace_slot_keys(k, 0, (uint32_t)slot, (uint32_t)slot, &all);
+    if (leaves_to_worker(s, x, MIN((uint64_t)max, is_counted ? all.keys : UINT64_MAX)))
+        return;
+    const bool has_begun = keyspace_look_begin(k);
+    reply_keys_of(k, x);
+    keyspace_look_end(k, has_begun);
 }
 
 /* --- CLUSTER SLOT-STATS ----------------------------------------------------------------------- */

@@ -183,6 +183,29 @@ def a_reply_that_took_long_to_make_can_be_read() -> None:
             assert sum(map(len, iter(lambda: connection.recv(1 << 20), b""))) > size * count
 
 
+def a_worker_lists_the_keys_of_a_large_slot() -> None:
+    with Cluster(2, namespaces=False, options=["--cluster-enabled", "yes"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[1]
+        node.call("DEBUG", "POPULATE", COUNT, "{foo}")
+        node.call("SAVE")
+        client, before = Client(node.address), worker_ns(node)
+        for line in ("DEL {foo}:0", "SET {foo}:new v", "SET {foo}:due v PX 1", "SELECT 1", "SET {foo}:elsewhere v"):
+            client.call(*line.split())
+        time.sleep(0.01)
+        words = ["CLUSTER", "GETKEYSINSLOT", 12182]
+        client.socket.sendall(encode([*words, 2 * COUNT]) + encode(["PING"]))
+        names = client.receive()
+        assert worker_ns(node) > before + 500_000 and client.receive() == b"PONG"
+        assert sorted(names) == sorted([b"{foo}:new", *(b"{foo}:%d" % i for i in range(1, COUNT))])
+        for count in (0, 10, 1000, COUNT - 1):
+            assert client.call(*words, count) == names[:count]
+        assert node.info("commandstats")["cmdstat_cluster|getkeysinslot"].startswith("calls=5,")
+        client.call("MULTI")
+        client.call(*words, COUNT)
+        assert client.call("EXEC") == [names]
+
+
 TESTS = [a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients,
          long_reads_leave_the_loop_between_writes_in_transactions_and_with_tracking,
-         a_walk_that_nobody_waits_for_ends, a_reply_that_took_long_to_make_can_be_read]
+         a_walk_that_nobody_waits_for_ends, a_reply_that_took_long_to_make_can_be_read, a_worker_lists_the_keys_of_a_large_slot]
