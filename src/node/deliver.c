@@ -156,6 +156,7 @@ static void mail_status(struct consensus *c)
         .voters = c->config.incoming.count,
         .space = (uint8_t)c->space.level,
         .space_own = (uint8_t)c->space.own,
+        .space_leader = (uint8_t)c->space.leader,
         .service = (uint8_t)service,
         .is_relay_jammed = c->is_relay_jammed,
     };

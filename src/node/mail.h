@@ -55,7 +55,7 @@ enum shard_mail_kind {
                        before MAIL_INSTALLED */
     MAIL_FLUSH,     /* .index: flush as soon as it is applied, for MAIL_DURABLE */
     MAIL_READ_INDEX,/* .read_id .ok .index .clock_ms: the leader's clock when it was asked */
-    MAIL_STATUS,    /* .role .term .leader .commit_index .voters .space .space_own
+    MAIL_STATUS,    /* .role .term .leader .commit_index .voters .space .space_own .space_leader
                        .service .batch_max .is_relay_jammed; .index: applied by a majority and not
                        here, else 0 */
     MAIL_SILENT,    /* .node: we lead, and it seems to be dead */
@@ -74,8 +74,8 @@ struct shard_mail {
     enum shard_mail_kind kind;
     uint8_t entry_kind;
     uint8_t role; /* enum raft_role */
-    uint8_t space, space_own; /* enum space_level */
-    uint8_t service;          /* enum service */
+    uint8_t space, space_own, space_leader; /* enum space_level */
+    uint8_t service;                        /* enum service */
     bool ok, is_relay_jammed;
     uint32_t voters;
     struct block *block;

@@ -209,6 +209,7 @@ static void take_status(struct shard *s, const struct shard_mail *mail)
     s->role = mail->role;
     s->space = mail->space;
     s->space_own = mail->space_own;
+    s->space_leader = mail->space_leader;
     s->service = mail->service;
     s->voters = mail->voters;
     s->paced_us = s->batch_max == 0 ? s->now_us : s->paced_us;
@@ -452,6 +453,7 @@ void shard_status(const struct shard *s, struct shard_status *status)
         .role = s->role,
         .space = s->space,
         .space_own = s->space_own,
+        .space_leader = s->space_leader,
         .is_alone = s->voters == 1,
         .is_behind = s->backlog.is_behind,
         .is_relay_jammed = s->relay.is_jammed,

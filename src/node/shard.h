@@ -221,6 +221,7 @@ struct shard_status {
     uint8_t role;
     enum shard_room room;
     uint8_t space, space_own; /* enum space_level: what is refused, and by our own disk alone */
+    uint8_t space_leader;     /* of a follower: what the leader refuses */
     uint8_t service; /* enum service */
     uint32_t level;  /* feature level, as applied */
     bool is_alone;   /* there is no other voter */

@@ -184,7 +184,7 @@ struct shard {
     /* What consensus said last. */
     uint64_t leader, status_term, term; /* term: the newest known, also by applied entries */
     uint8_t role;
-    uint8_t space, space_own, service;
+    uint8_t space, space_own, space_leader, service;
     uint32_t voters;
     bool contacted, ready;
     uint64_t contact_index, contact_retry_us;

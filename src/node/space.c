@@ -100,9 +100,10 @@ void space_heard(struct consensus *c, raft_node from, const struct wire_raft *ra
         if (raft->space < p->space)
             p->snapshot_after_us = 0; /* if it refused one, this may have been why */
         p->space = raft->space;
-    }
-    else if (raft->message.type == RAFT_MSG_HEARTBEAT && raft->message.term == c->term)
+    } else if (raft->message.type == RAFT_MSG_HEARTBEAT && raft->message.term == c->term) {
+        c->status_due |= c->space.leader != raft->space;
         c->space.leader = raft->space;
+    }
 }
 
 static bool backlog_is_too_large(const struct consensus *c)

@@ -111,9 +111,9 @@ static const char *why_shed(const struct server *s)
         return why_out_of_service(s);
     if (!s->is_ready)
         return SHARD_LOADING_TEXT;
-    return s->status.leader != 0
-               ? refusal_judge(s)
-               : "CLUSTERDOWN this node knows of no leader, not executed: use another node";
+    if (s->status.leader == 0)
+        return "CLUSTERDOWN this node knows of no leader, not executed: use another node";
+    return s->status.space_own > s->status.space_leader ? refusal_space(s) : refusal_judge(s);
 }
 
 /* A node that is not ready does not know the level. Clients ask it SENTINEL and CLIENT SETINFO all

@@ -18,7 +18,8 @@ static bool is_unfit(const struct server *s)
     if (status->role == RAFT_LEADER)
         return false;
     return status->leader == 0 || !s->is_ready || status->service != SERVICE_FULL ||
-           status->is_behind || status->room == ROOM_NO_FLUSH;
+           status->is_behind || status->room == ROOM_NO_FLUSH ||
+           status->space_own > status->space_leader;
 }
 
 static void tell_begin(struct server *s, void *context)

@@ -96,6 +96,22 @@ def a_client_without_the_password_learns_no_address() -> None:
         assert refusal(operator, "GET", "k").startswith("MOVED")
 
 
+def a_full_disk_sends_clients_to_the_leader_unless_a_majority_is_full() -> None:
+    with Cluster(namespaces=False, options=["--cluster-enabled", "yes"], steady_disk=True) as cluster:
+        cluster.form()
+        leader, (first, second) = cluster.leader(), cluster.followers()
+        first.kill()
+        first.start("--disk-reserve", "1000000gb", "--shed-clients-after-ms", "500")
+        operator = Client(first.address)
+        wait_for("it finds no leader", lambda: first.info("raft")["raft_leader"] != "0")
+        wait_for("it does not shed", lambda: sheds(operator))
+        assert [refusal(first, "GET", "foo") for _ in range(2)] == [f"MOVED 12182 {leader.host}:{leader.port}"] * 2
+        second.kill()
+        second.start("--disk-reserve", "1000000gb")
+        wait_for("it goes on shedding", lambda: not sheds(operator))
+        assert first.call("GET", "formed") == b"1"
+
+
 def an_ordinary_failover_sheds_nobody() -> None:
     with Cluster(namespaces=False, options=["--shed-clients-after-ms", "5000"]) as cluster:
         cluster.form()
@@ -154,6 +170,7 @@ TESTS = [
     a_shedding_node_ends_the_users_of_data_and_keeps_its_operators,
     clients_of_redis_cluster_are_told_moved_before_they_are_closed,
     a_client_without_the_password_learns_no_address,
+    a_full_disk_sends_clients_to_the_leader_unless_a_majority_is_full,
     an_ordinary_failover_sheds_nobody,
     a_sentinel_client_leaves_a_leader_that_is_cut_off,
     requests_that_wait_on_a_node_end_when_it_learns_of_its_removal,
