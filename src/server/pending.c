@@ -13,8 +13,15 @@
 #define WAIT_ASK_SHARE 4    /* and this part of the time that it has waited */
 #define WAIT_STUCK_US 50000 /* who has waited so long waits for a member that is down */
 
+static void enqueue(struct pending *p)
+{
+    p->server->pendings_due_us = 0;
+    queue_push_back(&p->server->pendings, &p->node);
+}
+
 static void pending_free(struct pending *p)
 {
+    p->server->pendings_due_us = 0;
     queue_remove(&p->node);
     for (uint32_t i = 0; i < p->line_count; i++)
         buf_clear(&p->lines[i]);
@@ -51,7 +58,7 @@ struct pending *pending_new(struct server *s, struct exec *x, enum pending_kind 
     p->begun_us = s->now_us;
     copy_args(p, x);
     s->running->pending = p;
-    queue_push_back(&s->pendings, &p->node);
+    enqueue(p);
     return p;
 }
 
@@ -63,7 +70,7 @@ bool pending_save(struct server *s, struct pending *p)
         p->kind = PENDING_SAVE;
         p->server = s;
         p->deadline_us = UINT64_MAX;
-        queue_push_back(&s->pendings, &p->node);
+        enqueue(p);
     }
     p->admin = xcalloc(1, sizeof(*p->admin));
     snprintf(p->admin->path, sizeof(p->admin->path), "%s", s->config.dbfilename);
@@ -99,7 +106,7 @@ bool pending_call(struct server *s, void (*call)(struct server *s, void *context
     p->server = s;
     p->call = call;
     p->context = context;
-    queue_push_back(&s->pendings, &p->node);
+    enqueue(p);
     if (pending_admin(p, ADMIN_STATUS))
         return true;
     pending_free(p);
@@ -108,6 +115,7 @@ bool pending_call(struct server *s, void (*call)(struct server *s, void *context
 
 void pending_cancel(struct pending *p)
 {
+    p->server->pendings_due_us = 0;
     p->slot->pending = NULL;
     p->slot = NULL; /* freed when what it asked for comes back, or by pending_turn() */
 }
@@ -209,6 +217,7 @@ void pending_admin_done(struct server *s, struct admin *admin)
     struct pending *p = admin->context;
     CHECK(p->admin == admin);
     CHECK(p->asked);
+    s->pendings_due_us = 0;
     p->asked = false;
     p->was_refused = !admin->ok;
     p->admin = NULL;
@@ -398,7 +407,10 @@ static void turn_one(struct pending *p)
 
 uint64_t pending_turn(struct server *s)
 {
+    if (s->now_us < s->pendings_due_us)
+        return s->pendings_due_us;
     uint64_t due_us = UINT64_MAX;
+    bool are_all_waits = true; /* which change only by time and by answers, and may be thousands */
     struct wait_group group = {.stuck_wanted = UINT64_MAX};
     struct queue_node *node = queue_first(&s->pendings), *next;
     for (; node != NULL; node = next) {
@@ -412,8 +424,10 @@ uint64_t pending_turn(struct server *s)
             due_us = MIN(due_us, MIN(p->deadline_us, s->now_us + LOOK_US));
         else if (p->kind == PENDING_CLIENT)
             due_us = MIN(due_us, p->deadline_us);
+        are_all_waits = false;
         turn_one(p);
     }
+    s->pendings_due_us = are_all_waits ? due_us : 0;
     return due_us;
 }
 

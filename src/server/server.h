@@ -144,6 +144,7 @@ struct server {
     struct tracking tracking;
     struct slot *running;        /* of the local command that runs; NULL inside an entry */
     struct queue pendings;
+    uint64_t pendings_due_us; /* before that none needs a look; 0 after any change of them */
     struct queue feeds;          /* of replicas of Redis (feed.h) */
     struct queue confirms;       /* struct confirm_read */
     bool confirm_failed;         /* the last one that was answered */
