@@ -218,7 +218,7 @@ void apply_loop_run(struct shard *s, uint64_t reads_us)
         }
         block_unref(entry.block);
         const uint64_t now_us = s->o.clock.boot_us(s->o.clock.context);
-        s->replay_us += now_us - began_us;
+        s->apply_us += now_us - began_us;
         note_expiry(s, now_us - began_us);
         note_phases(s, began_us, now_us);
         began_us = now_us;

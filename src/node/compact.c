@@ -17,6 +17,9 @@
  *
  * So it does on a disk that is nearly full: what the log gives back lets clients write again.
  *
+ * Less stays, too, of entries that are short but take long to apply, such as ZUNIONSTORE: a few MB
+ * of them would keep a peer busy for an hour, and under their load it would never catch up.
+ *
  * A log that spans many terms, however short it is, is cut to its newest ones: builds of feature
  * level 3 and below take none of more than 1024 terms.
  *
@@ -40,6 +43,9 @@
 #define RESTING_BYTES ((uint64_t)1 << 20)  /* so much from one look to the next is nothing */
 #define RESTING_KEEP_MIN ((uint64_t)8 << 20) /* kept at rest, and not less than */
 #define RESTING_KEEP_SHARE 16                 /* this part of the state */
+#define REPLAY_BYTES_PER_US 4 /* of log-keep; plain commands are applied several times as fast */
+#define REPLAY_US_MIN UINT64_C(10000000)
+#define REPLAY_SNAPSHOTS 4 /* times as long as a snapshot takes */
 
 void compact_open(struct consensus *c)
 {
@@ -48,6 +54,27 @@ void compact_open(struct consensus *c)
     c->compaction.log = c->o.log;
     c->compaction.tail_first = at.first_index;
     c->compaction.tail_last = at.first_index - 1;
+}
+
+/* Entries stay for once to twice this time of apply. */
+static uint64_t replay_us_to_keep(const struct consensus *c)
+{
+    const uint64_t rate = atomic_load_explicit(&c->snapshot_rate, memory_order_relaxed);
+    const uint64_t snapshot_us = c->compaction.state_bytes / rate * 1000000;
+    return MAX(REPLAY_US_MIN, c->o.log_keep_bytes / REPLAY_BYTES_PER_US) +
+           REPLAY_SNAPSHOTS * snapshot_us;
+}
+
+void compact_flushed(struct consensus *c, uint64_t state_bytes, uint64_t apply_us)
+{
+    struct compaction *k = &c->compaction;
+    k->state_bytes = state_bytes;
+    k->due = true;
+    if (apply_us < k->mark_apply_us + replay_us_to_keep(c))
+        return;
+    k->costly_index = k->mark_index;
+    k->mark_index = c->durable_applied;
+    k->mark_apply_us = apply_us;
 }
 
 static uint64_t entry_bytes(const struct consensus *c, raft_index index)
@@ -118,7 +145,7 @@ static void follow_tail(struct consensus *c, const struct raft_status *at)
     const raft_index few_terms = newest_terms(c, 2);
     while (k->tail_first < k->tail_last &&
            (k->tail_bytes > keep || k->tail_last - k->tail_first > LOG_ENTRIES_MAX / 4 ||
-            k->tail_first < few_terms))
+            k->tail_first < few_terms || k->tail_first <= k->costly_index))
         k->tail_bytes -= entry_bytes(c, k->tail_first++);
 }
 

@@ -77,9 +77,8 @@ static void take_mail(struct consensus *c, struct consensus_mail *mail)
         return;
     case MAIL_DURABLE:
         c->durable_applied = MAX(c->durable_applied, mail->index);
-        c->compaction.state_bytes = mail->bytes;
         c->space.unflushed_bytes = mail->unflushed_bytes;
-        c->compaction.due = true;
+        compact_flushed(c, mail->bytes, mail->apply_us);
         return;
     case MAIL_DIGEST:
         digest_mail(c, mail->index, mail->id);

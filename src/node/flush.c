@@ -164,6 +164,7 @@ static void done(struct job *job)
     cache_clean(s->cache, cut);
     s->durable_index = f->index;
     s->durable_term = f->term;
+    s->durable_apply_us = s->cut_apply_us;
     s->durable_due = true;
     s->state_bytes = f->state_bytes;
     shrink_flush_ended(s, f);
@@ -196,7 +197,8 @@ static void start(struct shard *s)
         .is_short_of_space = s->space_own != SPACE_PLENTY,
     };
     s->flushed_us = s->now_us;
-    s->log_bytes = s->replay_us = 0;
+    s->log_bytes = 0;
+    s->cut_apply_us = s->apply_us;
     s->flush_wanted = false;
     shrink_flush_begins(s);
     s->o.workers.submit(s->o.workers.context, WORKER_FLUSH, &f->job);
@@ -225,7 +227,7 @@ static bool is_wanted(const struct shard *s, const struct cache_stats *stats)
         return true;
     if (stats->dirty_bytes >= stats->size_bytes / DIRTY_SHARE)
         return true;
-    if (s->replay_us > s->o.flush_interval_ms * 1000 / REPLAY_SHARE)
+    if (s->apply_us - s->cut_apply_us > s->o.flush_interval_ms * 1000 / REPLAY_SHARE)
         return true;
     return s->now_us >= s->flushed_us + wait_us(s, stats);
 }
@@ -236,7 +238,8 @@ static void tell_durable(struct shard *s)
         return;
     const struct consensus_mail mail = {
         .kind = MAIL_DURABLE, .index = s->durable_index, .term = s->durable_term,
-        .bytes = s->state_bytes, .unflushed_bytes = cache_unflushed_bytes(s->cache)};
+        .bytes = s->state_bytes, .unflushed_bytes = cache_unflushed_bytes(s->cache),
+        .apply_us = s->durable_apply_us};
     s->durable_due = !shard_mail(s, &mail);
 }
 

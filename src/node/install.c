@@ -43,7 +43,7 @@ static void change_state(struct shard *s)
     s->term = MAX(s->term, applied.term);
     flush_open(s);
     read_ahead_free_all(s);
-    s->log_bytes = s->replay_us = 0;
+    s->log_bytes = 0;
     s->expiry_deadline_ms = 0;
     s->expiry_at_us = s->now_us;
     log_info("shard", "the state is a snapshot's now", "index=%" PRIu64 " term=%" PRIu64,

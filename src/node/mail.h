@@ -27,7 +27,8 @@ enum consensus_mail_kind {
     MAIL_APPLIED,   /* .index applied, .batch: own batches up to here are settled;
                        .unflushed_bytes; .ok: the node is behind (backlog.c) */
     MAIL_DURABLE,   /* .index, .term: a flush up to here was ingested; .bytes: of the state on disk;
-                       .unflushed_bytes: of changes that are in memory alone */
+                       .unflushed_bytes: of changes that are in memory alone;
+                       .apply_us: what apply has taken from the start up to there */
     MAIL_DIGEST,    /* .index, .id: the running digest there (digest.h) */
     MAIL_INSTALLED, /* .index applied, .ok: by a snapshot; else it was not needed any more */
     MAIL_PERSISTED, /* from the log writer: .id */
@@ -44,7 +45,7 @@ struct consensus_mail {
     enum consensus_mail_kind kind;
     struct block *block;
     struct admin *admin;
-    uint64_t batch, term, index, id, read_id, node, bytes, unflushed_bytes;
+    uint64_t batch, term, index, id, read_id, node, bytes, unflushed_bytes, apply_us;
     uint32_t count;
     bool ok;
 };

@@ -257,7 +257,8 @@ struct shard {
     /* flush.c */
     struct flush flush;
     uint64_t flushed_us, flush_retry_us, log_bytes;
-    uint64_t replay_us; /* what apply has taken since the last cut, and a restart would again */
+    /* What apply has taken since the start: until now, the last cut, the last that is durable. */
+    uint64_t apply_us, cut_apply_us, durable_apply_us;
     bool is_resizing; /* the cache does not have o.cache_bytes yet */
     uint64_t durable_index, durable_term, flush_to; /* the last: as MAIL_FLUSH asked */
     bool flush_wanted, durable_due, purging;

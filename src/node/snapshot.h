@@ -184,6 +184,9 @@ struct compaction {
     bool is_resting; /* hardly anything was written of late: less is kept */
     uint64_t looked_us, looked_bytes; /* at log_bytes, last */
     uint64_t state_bytes; /* on the disk, behind the last flush */
+    raft_index costly_index; /* who lacks this entry is better off with a snapshot */
+    raft_index mark_index;   /* the next such, */
+    uint64_t mark_apply_us;  /* and what apply had taken there */
     struct job reclaim;
     struct log_store *log;
     bool reclaiming, reclaim_due, thoroughly; /* the last for log_store_reclaim() */
@@ -193,6 +196,7 @@ struct compaction {
     uint64_t count;
 };
 void compact_open(struct consensus *c);
+void compact_flushed(struct consensus *c, uint64_t state_bytes, uint64_t apply_us);
 void compact_tick(struct consensus *c);
 void compact_done(struct consensus *c); /* the write is durable */
 void compact_reclaim(struct consensus *c); /* gives disk space back, by the worker */

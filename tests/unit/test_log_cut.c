@@ -256,9 +256,9 @@ static void a_log_is_not_cut_beyond_what_it_durably_holds(void **state)
     world_free(w);
 }
 
-static struct world *world_of_ten_entries(void)
+static struct world *world_of_ten_entries(uint64_t log_keep_bytes)
 {
-    struct world *w = world_new(1);
+    struct world *w = world_new(log_keep_bytes);
     for (uint64_t index = 2; index <= 10; index++)
         receive_entry(w, index, index);
     disk_catches_up(w);
@@ -270,7 +270,7 @@ static struct world *world_of_ten_entries(void)
 static void what_is_not_flushed_is_not_cut(void **state)
 {
     (void)state;
-    struct world *w = world_of_ten_entries();
+    struct world *w = world_of_ten_entries(1);
     assert_true(mailbox_send(w->inbox, &(struct consensus_mail){.kind = MAIL_APPLIED, .index = 9}));
     assert_true(mailbox_send(w->inbox, &(struct consensus_mail){.kind = MAIL_DURABLE, .index = 4}));
     turn(w);
@@ -285,7 +285,7 @@ static void what_is_not_flushed_is_not_cut(void **state)
 static void what_follows_a_snapshot_under_way_is_not_cut(void **state)
 {
     (void)state;
-    struct world *w = world_of_ten_entries();
+    struct world *w = world_of_ten_entries(1);
     w->consensus->send.about.index = 5;
     w->consensus->send.step = SEND_STREAM;
     w->consensus->durable_applied = 9;
@@ -408,6 +408,32 @@ static void a_log_of_thousands_of_terms_opens_whole_and_goes_on(void **state)
     world_free(w);
 }
 
+/* Of ten entries, each flushed by itself. */
+static uint64_t entries_cut(uint64_t entry_s, uint64_t state_bytes)
+{
+    struct world *w = world_of_ten_entries(128 << 20);
+    for (uint64_t index = 1; index <= 10; index++) {
+        const struct consensus_mail durable = {.kind = MAIL_DURABLE, .index = index,
+                                               .bytes = state_bytes,
+                                               .apply_us = index * entry_s * 1000000};
+        assert_true(mailbox_send(w->inbox, &durable));
+        turn(w);
+        disk_catches_up(w);
+        turn(w);
+    }
+    const uint64_t cut = w->consensus->compaction.index;
+    world_free(w);
+    return cut;
+}
+
+static void entries_that_take_long_to_apply_give_way_to_a_snapshot(void **state)
+{
+    (void)state;
+    assert_int_equal(entries_cut(5, 1 << 20), 0);
+    assert_int_equal(entries_cut(12, 1 << 20), 6);
+    assert_int_equal(entries_cut(12, 1 << 30), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -418,6 +444,7 @@ int main(void)
         cmocka_unit_test(what_the_log_holds_is_told_and_less_of_it_when_it_is_cut),
         cmocka_unit_test(a_short_log_of_many_terms_is_cut),
         cmocka_unit_test(a_log_of_thousands_of_terms_opens_whole_and_goes_on),
+        cmocka_unit_test(entries_that_take_long_to_apply_give_way_to_a_snapshot),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
