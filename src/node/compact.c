@@ -145,7 +145,8 @@ static void follow_tail(struct consensus *c, const struct raft_status *at)
     const raft_index few_terms = newest_terms(c, 2);
     while (k->tail_first < k->tail_last &&
            (k->tail_bytes > keep || k->tail_last - k->tail_first > LOG_ENTRIES_MAX / 4 ||
-            k->tail_first < few_terms || k->tail_first <= k->costly_index))
+            k->tail_first <= k->costly_index ||
+            k->tail_first < few_terms))
         k->tail_bytes -= entry_bytes(c, k->tail_first++);
 }
 

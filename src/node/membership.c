@@ -10,6 +10,7 @@
 #include "base/panic.h"
 
 #define CATCH_UP_LAG 256 /* entries: what goes in one or two APPENDs */
+#define APPLY_WAIT_US (90 * SECOND_US) /* longer than the log that stays takes (compact.c) */
 
 /* --- who is there, and how well --------------------------------------------------------------- */
 
@@ -57,13 +58,25 @@ bool member_is_alive(const struct consensus *c, raft_node node)
            c->now_us - peer_find((struct consensus *)c, node)->heard_us < 2 * election_us(c);
 }
 
+/* As a voter it could make the majority late, and so slow all writers (pace.h). One that is always
+ * slower gets its seat in the end, and any at once while a voter is missing. */
+static bool should_apply_first(const struct consensus *c, const struct peer *p)
+{
+    for (uint32_t i = 0; i < c->config.incoming.count; i++)
+        if (!member_is_alive(c, c->config.incoming.node[i]))
+            return false;
+    return pace_may_be_late(c, p) &&
+           (p->late_since_us == 0 || c->now_us - p->late_since_us < APPLY_WAIT_US);
+}
+
 bool learner_is_ready(const struct consensus *c, raft_node node)
 {
     struct raft_peer_status progress;
     const struct peer *p = peer_find((struct consensus *)c, node);
     return has_spoken(c, node) && find_progress(c, node, &progress) &&
            progress.match_index > 0 && c->now_us >= p->heals_until_us &&
-           progress.match_index + CATCH_UP_LAG >= entry_cache_next(&c->cache);
+           progress.match_index + CATCH_UP_LAG >= entry_cache_next(&c->cache) &&
+           !should_apply_first(c, p);
 }
 
 bool config_can_decide(const struct consensus *c, const struct raft_config *config)

@@ -7,6 +7,7 @@
 #define GROWTH_SHARE 4   /* in time, a node may seal by this part more than the majority applies, */
 #define END_ELECTIONS 10 /* and after so many election timeouts any number */
 #define TOLD_ELECTIONS 5 /* a node that is overloaded answers late, and still counts */
+#define TELLING_LEVEL 10 /* all builds of this feature level tell */
 
 void pace_tell(const struct consensus *c, struct raft_message *m)
 {
@@ -71,6 +72,11 @@ static void mark(struct consensus *c)
 static bool is_late(const struct consensus *c, raft_index applied)
 {
     return applied != 0 && applied < c->pace.marks[0];
+}
+
+bool pace_may_be_late(const struct consensus *c, const struct peer *p)
+{
+    return p->build.level >= TELLING_LEVEL && pace_told_by(c, p) < c->pace.marks[0];
 }
 
 static void note_late_peers(struct consensus *c)

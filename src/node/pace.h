@@ -42,5 +42,7 @@ void pace_tell(const struct consensus *c, struct raft_message *m);
 void pace_heard(struct consensus *c, struct raft_message *m);
 /* What p has told lately; else, and of NULL, 0. */
 raft_index pace_told_by(const struct consensus *c, const struct peer *p);
+/* It is late, or has not told yet. */
+bool pace_may_be_late(const struct consensus *c, const struct peer *p);
 
 #endif

@@ -1,5 +1,6 @@
 """pace_tests.py -- nodes that apply more slowly than others write (src/node/pace.h)."""
 import os
+import select
 import time
 
 import shim
@@ -104,5 +105,44 @@ def a_backlog_does_not_fill_the_disk() -> None:
         cluster.check_equal()
 
 
+def a_learner_with_a_backlog_votes_only_when_a_voter_is_missing() -> None:
+    with Cluster(4, namespaces=False, steady_disk=True, options=["--election-ticks", "100"]) as cluster:
+        leader, *voters, learner = cluster.nodes
+        for node in cluster.nodes:
+            node.start()
+        cluster.wait_writable(nodes=[leader])
+        for node in voters:
+            cluster.add(node)
+        leader.call("RAFT", "ADD", learner.peer_address, "LEARNER")
+        cluster.wait_writable()
+        Client(learner.address).send("DEBUG", "SLEEP", patience(120))
+        end = time.monotonic() + patience(30)
+        while "has been late in applying the log" not in leader.call("RAFT", "DOCTOR").decode():
+            assert time.monotonic() < end
+            leader.call("INCR", "counter")
+            time.sleep(0.1)
+        operator = Client(leader.address)
+        operator.send("RAFT", "PROMOTE", learner.number)
+        assert not select.select([operator.socket], [], [], 3)[0], operator.receive()
+        voters[0].kill()
+        assert operator.receive() == b"OK"
+
+
+def a_new_node_votes_when_it_has_applied_the_log() -> None:
+    with Cluster(2, namespaces=False, steady_disk=True) as cluster:
+        leader, new = cluster.nodes
+        leader.start()
+        cluster.wait_writable(nodes=[leader])
+        end = time.monotonic() + 2
+        while time.monotonic() < end:
+            leader.call("EVAL", "for i = 1, 1000 do redis.call('INCR', 'n') end", 0)
+        written = int(leader.info("raft")["raft_last_applied"])
+        new.start()
+        time.sleep(1)
+        cluster.add(new)
+        assert int(new.info("raft")["raft_last_applied"]) >= written
+
+
 TESTS = [a_leader_writes_no_faster_than_its_followers_apply, a_node_with_a_backlog_tells_its_clients_so,
-         the_leader_names_a_node_that_stays_late, a_backlog_does_not_fill_the_disk]
+         the_leader_names_a_node_that_stays_late, a_backlog_does_not_fill_the_disk,
+         a_learner_with_a_backlog_votes_only_when_a_voter_is_missing, a_new_node_votes_when_it_has_applied_the_log]
