@@ -11,7 +11,7 @@
 #define ROW_KEY offsetof(struct row, key)
 #define GONE_BYTES_MIN ((size_t)512 << 10) /* before a pass, or this part of a small cache: */
 #define GONE_SHARE 32
-#define SLICE_ROWS 256   /* and to keep up one more for so many bytes that went since the last: */
+#define SLICE_ROWS 256 /* and to keep up one more for so many bytes that went since the last: */
 #define SLICE_BYTES 16
 #define SLICE_ROWS_MAX 16384
 #define PENDING_MAX 16384 /* unsorted rows of a group: among more, gone ones wait for the flush */

@@ -7,8 +7,9 @@
 bool sentinel_open_has(const struct command_info *info)
 {
     static const char *const names[] = {
-        "auth", "client|getname", "client|id", "client|setinfo", "client|setname", "hello", "info",
-        "ping", "psubscribe", "punsubscribe", "quit", "role", "subscribe", "unsubscribe"};
+        "auth",  "client|getname", "client|id", "client|setinfo", "client|setname",
+        "hello", "info",           "ping",      "psubscribe",     "punsubscribe",
+        "quit",  "role",           "subscribe", "unsubscribe"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (strcmp(info->name, names[i]) == 0)
             return true;
@@ -18,8 +19,10 @@ bool sentinel_open_has(const struct command_info *info)
 static void reply_info(const struct server *s, struct exec *x)
 {
     struct buf text = {0};
-    buf_printf(&text, "# Server\r\nredis_version:%s\r\nredis_mode:sentinel\r\n\r\n"
-                      "# Sentinel\r\nsentinel_masters:1\r\n", server_redis_version(s));
+    buf_printf(&text,
+               "# Server\r\nredis_version:%s\r\nredis_mode:sentinel\r\n\r\n"
+               "# Sentinel\r\nsentinel_masters:1\r\n",
+               server_redis_version(s));
     reply_verbatim(x, "txt", buf_bytes(&text));
     buf_clear(&text);
 }
