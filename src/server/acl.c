@@ -137,16 +137,6 @@ const struct acl_user *conn_user(const struct conn *c)
     return acl_user_by_id(c->server->acl, c->session.user);
 }
 
-bool conn_login(struct conn *c, struct bytes user, struct bytes password)
-{
-    const struct acl_user *u = acl_user_by_name(c->server->acl, user);
-    if (u == NULL || !acl_user_opens(u, password))
-        return false;
-    c->session.user = u->id;
-    c->session.is_authenticated = true;
-    return true;
-}
-
 bool acl_permits(struct conn *c, const struct command *command, const struct bytes *args,
                  uint32_t arg_count, struct buf *why_not)
 {

@@ -42,8 +42,6 @@ void acl_log_visitor(struct server *s, struct bytes user, const char *address);
 
 /* NULL: gone; or a connection of the node's own (ACL_NODE_USER), which may do everything. */
 const struct acl_user *conn_user(const struct conn *c);
-/* Makes c the user's if the password opens it. */
-bool conn_login(struct conn *c, struct bytes user, struct bytes password);
 /* Whether c's user may run it now; if not, it is in the log, and *why_not is what to answer. */
 bool acl_permits(struct conn *c, const struct command *command, const struct bytes *args,
                  uint32_t arg_count, struct buf *why_not);

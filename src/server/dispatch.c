@@ -401,7 +401,7 @@ static enum dispatch refuse_for_now(struct incoming *in, const char *text)
         return multi_watch_blindly(in);
     const struct exec x = exec_for_keys(in, in->command);
     struct buf moved = {0};
-    const bool moves = shed_refuses(in->conn, in->command) && shed_redirect(in->conn, &x, &moved);
+    const bool moves = shed_redirect(in->conn, &x, &moved);
     const enum dispatch outcome = refuse(in, moves ? buf_bytes(&moved) : bytes_from_string(text));
     buf_clear(&moved);
     return outcome;

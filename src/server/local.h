@@ -51,6 +51,10 @@ uint64_t local_publish_receivers(struct server *s, const struct exec *x, bool is
 /* One line of CLIENT LIST. */
 void client_describe(const struct conn *c, struct buf *to);
 
+/* local_acl.c. Whether x is an AUTH or HELLO whose password this node knows, which may be stale. It
+ * counts as a guess and lets nobody in. */
+bool local_login_looks_right(struct conn *c, const struct exec *x);
+
 /* local_connection.c */
 local_run local_ping, local_echo, local_auth, local_hello, local_select, local_wait, local_waitaof,
     local_time,

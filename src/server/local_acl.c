@@ -18,27 +18,47 @@ static bool may_be_guessed(const struct conn *c, struct bytes user)
     return !c->is_unix && (u == NULL || !u->has_no_password);
 }
 
-static bool login(struct conn *c, struct exec *x, struct bytes user, struct bytes password)
+/* By the users that this node knows. *wait_s > 0: it was not tried (guesses.h). */
+static bool try_password(struct conn *c, const struct exec *x, const struct guess *guess,
+                         unsigned *wait_s)
 {
     struct server *s = c->server;
-    const bool is_guarded = may_be_guessed(c, user);
-    const unsigned wait_s =
-        is_guarded ? guesses_wait_s(&s->guesses, c->address, user, s->now_us) : 0;
-    if (wait_s > 0) {
-        reply_errorf(x, "ERR too many wrong passwords from this address: try again in %u s",
-                     wait_s);
+    const bool is_guarded = may_be_guessed(c, guess->user);
+    *wait_s = is_guarded ? guesses_wait_s(&s->guesses, c->address, guess->user, s->now_us) : 0;
+    if (*wait_s > 0)
         return false;
-    }
-    if (conn_login(c, user, password)) {
+    const struct acl_user *u = acl_user_by_name(s->acl, guess->user);
+    if (u != NULL && acl_user_opens(u, guess->password)) {
         if (is_guarded)
-            guesses_right(&s->guesses, c->address, user);
+            guesses_right(&s->guesses, c->address, guess->user);
         return true;
     }
     if (is_guarded)
-        guesses_wrong(&s->guesses, c->address, &(struct guess){user, password}, s->now_us);
-    acl_log_login(c, x, user);
-    reply_error(x, "WRONGPASS invalid username-password pair or user is disabled.");
+        guesses_wrong(&s->guesses, c->address, guess, s->now_us);
+    acl_log_login(c, x, guess->user);
     return false;
+}
+
+static bool login(struct conn *c, struct exec *x, struct guess guess)
+{
+    unsigned wait_s;
+    if (try_password(c, x, &guess, &wait_s)) {
+        c->session.user = acl_user_by_name(c->server->acl, guess.user)->id;
+        c->session.is_authenticated = true;
+        return true;
+    }
+    if (wait_s > 0)
+        reply_errorf(x, "ERR too many wrong passwords from this address: try again in %u s",
+                     wait_s);
+    else
+        reply_error(x, "WRONGPASS invalid username-password pair or user is disabled.");
+    return false;
+}
+
+static struct guess guess_of_auth(const struct exec *x)
+{
+    return (struct guess){x->arg_count == 3 ? x->args[1] : BYTES("default"),
+                          x->args[x->arg_count - 1]};
 }
 
 void local_auth(struct server *s, struct conn *c, struct exec *x)
@@ -53,8 +73,7 @@ void local_auth(struct server *s, struct conn *c, struct exec *x)
                        "default user. Are you sure your configuration is correct?");
         return;
     }
-    const struct bytes user = x->arg_count == 3 ? x->args[1] : BYTES("default");
-    if (login(c, x, user, x->args[x->arg_count - 1]))
+    if (login(c, x, guess_of_auth(x)))
         reply_ok(x);
 }
 
@@ -87,9 +106,29 @@ static void reply_hello(struct conn *c, struct exec *x)
 
 struct hello {
     int64_t protocol;
-    struct bytes user, password, name;
+    struct guess auth;
+    struct bytes name;
     bool has_auth, has_name;
 };
+
+/* Returns the first argument that is no option, or NULL. */
+static const struct bytes *parse_hello_options(const struct exec *x, struct hello *hello)
+{
+    for (uint32_t i = 2; i < x->arg_count; i++) {
+        const uint32_t left = x->arg_count - 1 - i;
+        if (arg_is(x, i, "auth") && left >= 2) {
+            hello->has_auth = true;
+            hello->auth = (struct guess){x->args[i + 1], x->args[i + 2]};
+            i += 2;
+        } else if (arg_is(x, i, "setname") && left >= 1) {
+            hello->has_name = true;
+            hello->name = x->args[++i];
+        } else {
+            return &x->args[i];
+        }
+    }
+    return NULL;
+}
 
 static bool parse_hello(struct exec *x, struct hello *hello)
 {
@@ -103,23 +142,22 @@ static bool parse_hello(struct exec *x, struct hello *hello)
             return false;
         }
     }
-    for (uint32_t i = 2; i < x->arg_count; i++) {
-        const uint32_t left = x->arg_count - 1 - i;
-        if (arg_is(x, i, "auth") && left >= 2) {
-            hello->has_auth = true;
-            hello->user = x->args[i + 1];
-            hello->password = x->args[i + 2];
-            i += 2;
-        } else if (arg_is(x, i, "setname") && left >= 1) {
-            hello->has_name = true;
-            hello->name = x->args[++i];
-        } else {
-            reply_errorf(x, "ERR Syntax error in HELLO option '%.*s'",
-                         (int)MIN(x->args[i].size, 128), (const char *)x->args[i].data);
-            return false;
-        }
-    }
-    return true;
+    const struct bytes *bad = parse_hello_options(x, hello);
+    if (bad != NULL)
+        reply_errorf(x, "ERR Syntax error in HELLO option '%.*s'", (int)MIN(bad->size, 128),
+                     (const char *)bad->data);
+    return bad == NULL;
+}
+
+bool local_login_looks_right(struct conn *c, const struct exec *x)
+{
+    struct hello hello = {0};
+    unsigned wait_s;
+    if (arg_is(x, 0, "auth"))
+        hello.auth = guess_of_auth(x);
+    else if (!arg_is(x, 0, "hello") || parse_hello_options(x, &hello) != NULL || !hello.has_auth)
+        return false;
+    return try_password(c, x, &hello.auth, &wait_s);
 }
 
 #define BAD_NAME "ERR Client names cannot contain spaces, newlines or special characters."
@@ -135,7 +173,7 @@ void local_hello(struct server *s, struct conn *c, struct exec *x)
         return;
     }
     session_set_name(&name, BYTES_NONE);
-    if (hello.has_auth && !c->is_sentinel && !login(c, x, hello.user, hello.password))
+    if (hello.has_auth && !c->is_sentinel && !login(c, x, hello.auth))
         return;
     if (!c->session.is_authenticated && !c->is_sentinel && !acl_is_open(s)) {
         reply_error(x, "NOAUTH HELLO must be called with the client already authenticated, "

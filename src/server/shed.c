@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "command/keyspec.h"
+#include "server/local.h"
 #include "server/node.h"
 #include "server/pending.h"
 #include "server/refusal.h"
@@ -80,7 +81,9 @@ const struct member *shed_target(struct server *s)
 bool shed_redirect(struct conn *c, const struct exec *x, struct buf *text)
 {
     struct server *s = c->server;
-    const struct member *m = s->config.cluster_enabled ? shed_target(s) : NULL;
+    const bool moves = s->shed.is_active && s->config.cluster_enabled &&
+                       (shed_refuses(c, x->command) || local_login_looks_right(c, x));
+    const struct member *m = moves ? shed_target(s) : NULL;
     struct key_list keys;
     if (m == NULL)
         return false;
@@ -91,8 +94,8 @@ bool shed_redirect(struct conn *c, const struct exec *x, struct buf *text)
     return true;
 }
 
-/* A client of Redis Cluster stays until it has had its MOVED: without a majority it could not log
- * in again to get one. */
+/* A client of Redis Cluster stays until it has had its MOVED: not every library follows one that
+ * answers its login. */
 static bool is_ready_to_go(const struct conn *c)
 {
     const struct server *s = c->server;

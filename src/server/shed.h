@@ -25,7 +25,8 @@ void shed_turn(struct server *s);
 const struct member *shed_target(struct server *s);
 /* Whether it is refused at once. Commands by which an operator looks at the node are not. */
 bool shed_refuses(const struct conn *c, const struct command *command);
-/* For such a command, x's: appends the text of MOVED. false: its client is not to get one. */
+/* For a refused command, x's: appends the text of MOVED. false: its client is not to get one.
+ * A login gets one too: a pool without open connections never comes to another command. */
 bool shed_redirect(struct conn *c, const struct exec *x, struct buf *text);
 /* Ten times a second, for each connection. true: it was ended. A removed or quarantined node ends
  * its waiters and subscribers whatever the setting. */

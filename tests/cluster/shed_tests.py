@@ -94,6 +94,14 @@ def a_client_without_the_password_learns_no_address() -> None:
         wait_for("it does not shed", lambda: sheds(operator))
         assert refusal(node, "GET", "k").startswith("CLUSTERDOWN")
         assert refusal(operator, "GET", "k").startswith("MOVED")
+        for login in ("AUTH", "AUTH default", "HELLO 3 SETNAME n AUTH default"):
+            client = Client(node.address)
+            assert refusal(client, *login.split(), "wrong").startswith("CLUSTERDOWN")
+            assert refusal(client, *login.split(), "secret").startswith("MOVED 0 ")
+            assert refusal(client, "INFO").startswith("NOAUTH")
+        for guess in range(20):
+            refusal(node, "AUTH", str(guess))
+        assert refusal(node, "AUTH", "secret").startswith("CLUSTERDOWN")  # guesses are limited here, too
 
 
 def a_full_disk_sends_clients_to_the_leader_unless_a_majority_is_full() -> None:
