@@ -374,26 +374,33 @@ static bool longest_source(struct exec *x, size_t *size)
     return true;
 }
 
-/* Words are in the order of memory. */
+typedef uint8_t bit_word __attribute__((vector_size(16), aligned(1), may_alias));
+#define WORD_SIZE sizeof(bit_word)
+
 struct combination {
     enum bit_operation operation;
     size_t words;
-    uint64_t *result;
-    uint64_t *beside; /* the first source; for ONE what was set more than once; or NULL */
+    bit_word *result;
+    bit_word *beside; /* the first source; for ONE what was set more than once; or NULL */
 };
 
-static inline void combine_word(struct combination c, size_t i, uint64_t word, bool is_first)
+/* count words of a source, from its word at on. */
+static void combine_words(struct combination c, size_t at, const bit_word *from, size_t count,
+                          bool is_first)
 {
+    bit_word *to = (c.operation > BITOP_ONE && is_first ? c.beside : c.result) + at;
     if (c.operation == BITOP_ONE)
-        c.beside[i] |= c.result[i] & word;
+        for (size_t i = 0; i < count; i++)
+            c.beside[at + i] |= to[i] & from[i];
     if (c.operation == BITOP_AND)
-        c.result[i] &= word;
+        for (size_t i = 0; i < count; i++)
+            to[i] &= from[i];
     else if (c.operation == BITOP_XOR || c.operation == BITOP_NOT)
-        c.result[i] ^= word;
-    else if (c.operation > BITOP_ONE && is_first)
-        c.beside[i] = word;
+        for (size_t i = 0; i < count; i++)
+            to[i] ^= from[i];
     else
-        c.result[i] |= word;
+        for (size_t i = 0; i < count; i++)
+            to[i] |= from[i];
 }
 
 /* One source more; shorter ones go on with zeros. */
@@ -401,22 +408,21 @@ static void combine(struct combination c, struct object *source, bool is_first)
 {
     _Static_assert(PIECE_SIZE % TOUCHED_BYTES == 0, "pieces are charged as the whole string is");
     const size_t size = source->type == TYPE_NONE ? 0 : object_string_size(source);
-    size_t i = 0;
-    while (8 * i < size) {
-        const struct bytes piece = object_string_range(source, 8 * i, PIECE_SIZE);
-        size_t at = 0;
-        for (uint64_t word; at + 8 <= piece.size; at += 8) {
-            memcpy(&word, bytes_data(piece) + at, 8);
-            combine_word(c, i++, word, is_first);
-        }
-        if (at < piece.size) {
-            uint64_t last = 0;
-            memcpy(&last, bytes_data(piece) + at, piece.size - at);
-            combine_word(c, i++, last, is_first);
+    size_t at = 0;
+    while (WORD_SIZE * at < size) {
+        const struct bytes piece = object_string_range(source, WORD_SIZE * at, PIECE_SIZE);
+        const size_t count = piece.size / WORD_SIZE;
+        const struct bytes rest = bytes_from(piece, WORD_SIZE * count);
+        combine_words(c, at, piece.data, count, is_first);
+        at += count;
+        if (rest.size > 0) {
+            bit_word last = {0};
+            memcpy(&last, rest.data, rest.size);
+            combine_words(c, at++, &last, 1, is_first);
         }
     }
     if (c.operation == BITOP_AND)
-        memset(c.result + i, 0, 8 * (c.words - i));
+        memset(c.result + at, 0, WORD_SIZE * (c.words - at));
 }
 
 static void finish_beside(struct combination c)
@@ -452,11 +458,11 @@ static void bitop(struct exec *x)
         return;
     if (!room_has(x, 2 * size)) /* the result here, and its rows */
         return;
-    struct combination c = {.operation = operation, .words = size / 8 + 1};
+    struct combination c = {.operation = operation, .words = size / WORD_SIZE + 1};
     const bool ones = operation == BITOP_AND || operation == BITOP_NOT;
-    c.result = xmalloc(8 * c.words);
-    memset(c.result, ones ? 0xff : 0x00, 8 * c.words); /* NOT is XOR with ones */
-    c.beside = operation >= BITOP_ONE ? xcalloc(c.words, 8) : NULL;
+    c.result = xmalloc(WORD_SIZE * c.words);
+    memset(c.result, ones ? 0xff : 0x00, WORD_SIZE * c.words); /* NOT is XOR with ones */
+    c.beside = operation >= BITOP_ONE ? xcalloc(c.words, WORD_SIZE) : NULL;
     for (uint32_t i = 3; i < x->arg_count; i++) {
         struct object o;
         open_key(x, i, TYPE_STRING, &o);

@@ -55,8 +55,8 @@ struct bytes object_string_range(struct object *o, size_t offset, size_t count)
         const struct bytes stored = bytes_from(chunk_get(o, offset / CHUNK_SIZE), start);
         const size_t there = MIN(stored.size, part);
         uint8_t *to = buf_reserve(&o->text, part);
-        if (there > 0)
-            memcpy(to, stored.data, there);
+        if (there > 0) /* GCC makes a memcpy of bounded size `rep movsq`, which is slower */
+            memmove(to, stored.data, there);
         memset(to + there, 0, part - there);
         buf_commit(&o->text, part);
         offset += part;
