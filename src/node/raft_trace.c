@@ -254,16 +254,18 @@ static void take_options(struct reader *r, struct raft_options *o)
 
 static void take_trail(struct reader *r, struct trail *t)
 {
-    t->base_index = reader_le64(r);
-    t->base_term = reader_le64(r);
-    t->last_index = reader_le64(r);
-    t->run_count = reader_le32(r);
-    r->failed = r->failed || t->run_count > reader_left(r) / RUN_SIZE ||
-                t->last_index < t->base_index;
+    const raft_index base_index = reader_le64(r);
+    const raft_term base_term = reader_le64(r);
+    const raft_index last_index = reader_le64(r);
+    const uint32_t run_count = reader_le32(r);
+    r->failed = r->failed || run_count > reader_left(r) / RUN_SIZE || last_index < base_index;
     if (r->failed)
         return;
-    t->run_capacity = t->run_count;
-    t->runs = xreserve(t->run_capacity, sizeof(*t->runs));
+    trail_open(t, run_count);
+    t->base_index = base_index;
+    t->base_term = base_term;
+    t->last_index = last_index;
+    t->run_count = run_count;
     for (size_t i = 0; !r->failed && i < t->run_count; i++) {
         t->runs[i].first = reader_le64(r);
         t->runs[i].term = reader_le64(r);
