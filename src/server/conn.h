@@ -147,7 +147,8 @@ struct conn {
     bool is_mover;              /* moves keys for MIGRATE (migrate.h) */
     bool is_local;              /* over the loopback interface */
     bool is_unix;               /* over unixsocket */
-    bool is_sentinel;           /* over an open sentinel-port (sentinel_open.h) */
+    bool on_sentinel_port;
+    bool is_sentinel;           /* and that port is open (sentinel_open.h) */
     bool is_paused;             /* waits for the end of CLIENT PAUSE */
     bool has_ended;             /* its client sends nothing more */
     bool has_hung_up;           /* the same, seen while blocked, with bytes unread perhaps */

@@ -407,6 +407,16 @@ static enum dispatch refuse_for_now(struct incoming *in, const char *text)
     return outcome;
 }
 
+static enum dispatch refuse_unjudged(struct incoming *in)
+{
+    if (!shed_hangs_up(in->conn))
+        return refuse_for_now(in, refusal_judge(in->conn->server));
+    in->conn->server->stats.shed_closes++;
+    dispatch_end(in->conn);
+    conn_finish(in->conn);
+    return DISPATCH_TAKEN;
+}
+
 /* By the rules of this moment; apply asks again, by those of the request's place in the log. */
 static bool is_permitted(struct incoming *in, const struct command *command,
                          enum dispatch *outcome)
@@ -420,7 +430,7 @@ static bool is_permitted(struct incoming *in, const struct command *command,
         return false;
     }
     if (judged == JUDGED_UNSURE) {
-        *outcome = refuse_for_now(in, refusal_judge(in->conn->server));
+        *outcome = refuse_unjudged(in);
         return false;
     }
     if (!is_refused)

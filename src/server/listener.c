@@ -27,7 +27,7 @@ struct listener {
     struct listen_sockets sockets;
     struct event events[LISTEN_SOCKETS_MAX];
     bool is_ready[LISTEN_SOCKETS_MAX]; /* somebody knocks */
-    bool is_sentinel[LISTEN_SOCKETS_MAX]; /* as its connections are */
+    bool is_sentinel_port[LISTEN_SOCKETS_MAX];
     bool is_paused; /* until the next cron */
     struct listen_rest rest;
 };
@@ -77,7 +77,7 @@ static void keep_alive(int fd, int interval_s)
     "outside.\r\n"
 
 static void admit(struct server *s, struct stream *stream, const struct sockaddr_storage *address,
-                  bool is_sentinel)
+                  bool is_sentinel_port)
 {
     if (s->conn_count >= (uint64_t)s->config.maxclients) {
         turn_away(s, stream, "-ERR max number of clients reached\r\n");
@@ -95,7 +95,8 @@ static void admit(struct server *s, struct stream *stream, const struct sockaddr
     struct conn *c = conn_new_stream(s, stream);
     c->is_local = is_loopback(address);
     c->is_unix = address->ss_family == AF_UNIX;
-    c->is_sentinel = is_sentinel;
+    c->on_sentinel_port = is_sentinel_port;
+    c->is_sentinel = is_sentinel_port && s->config.sentinel_open;
     certificate_login_begin(c);
 }
 
@@ -137,7 +138,7 @@ static void accept_some(struct listener *l, size_t which)
         if (fd >= 0) {
             struct stream stream;
             stream_tcp_init(&stream, fd);
-            admit(l->server, &stream, &address, l->is_sentinel[which]);
+            admit(l->server, &stream, &address, l->is_sentinel_port[which]);
             continue;
         }
         if (errno == EINTR || errno == ECONNABORTED)
@@ -195,7 +196,7 @@ static enum status listen_for_sentinels(const struct config *config, struct list
         return fail(e, STATUS_INVALID, "more than %d addresses", LISTEN_SOCKETS_MAX);
     }
     for (size_t i = 0; i < more.count; i++) {
-        l->is_sentinel[all->count] = config->sentinel_open;
+        l->is_sentinel_port[all->count] = true;
         all->fd[all->count++] = more.fd[i];
     }
     return STATUS_OK;

@@ -94,6 +94,11 @@ bool shed_redirect(struct conn *c, const struct exec *x, struct buf *text)
     return true;
 }
 
+bool shed_hangs_up(const struct conn *c)
+{
+    return c->server->shed.is_active && c->on_sentinel_port && !c->session.is_authenticated;
+}
+
 /* A client of Redis Cluster stays until it has had its MOVED: not every library follows one that
  * answers its login. */
 static bool is_ready_to_go(const struct conn *c)

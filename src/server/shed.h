@@ -28,6 +28,9 @@ bool shed_refuses(const struct conn *c, const struct command *command);
 /* For a refused command, x's: appends the text of MOVED. false: its client is not to get one.
  * A login gets one too: a pool without open connections never comes to another command. */
 bool shed_redirect(struct conn *c, const struct exec *x, struct buf *text);
+/* Whether a client that cannot log in is closed without a reply: redis-py and redis-rb ask the
+ * next Sentinel only then, not after an error. */
+bool shed_hangs_up(const struct conn *c);
 /* Ten times a second, for each connection. true: it was ended. A removed or quarantined node ends
  * its waiters and subscribers whatever the setting. */
 bool shed_ends(struct conn *c);

@@ -7,7 +7,7 @@ from typing import Any
 
 from avow import Client, Cluster, Node, Skipped, free_ports, redis_py
 from backup_tests import backup, check
-from shed_tests import refusal
+from shed_tests import refusal, sheds
 from snapshot_tests import wait_for
 from tls_tests import Secure, certificate
 
@@ -185,7 +185,26 @@ def the_sentinel_port_asks_for_the_password_by_default() -> None:
         assert client.call("AUTH", "secret") == b"OK" and client.call("GET", "formed") == b"1"
 
 
+def a_sentinel_client_with_a_password_passes_over_a_node_that_sheds() -> None:
+    redis = redis_py()
+    with Cluster(3, namespaces=False) as cluster:
+        addresses = form_with_sentinels(cluster)
+        first, admin = (Client(node.address) for node in cluster.nodes[:2])
+        admin.call("CONFIG", "SET", "requirepass", "secret")
+        first.call("AUTH", "secret")
+        admin.call("RAFT", "REMOVE", 1)
+        wait_for("it does not learn of its removal", lambda: b"raft_service:removed" in first.call("INFO", "raft"))
+        assert refusal(Client(addresses[0]), "AUTH", "secret").startswith("CLUSTERDOWN")
+        first.call("CONFIG", "SET", "shed-clients-after-ms", 1000)
+        wait_for("it does not shed", lambda: sheds(first))
+        admin.call("SET", "k", "v")
+        sentinel = redis.Sentinel(addresses, sentinel_kwargs={"password": "secret"})
+        assert sentinel.master_for("mymaster", password="secret").get("k") == b"v"
+        assert refusal(cluster.nodes[0], "AUTH", "secret").startswith("CLUSTERDOWN")
+
+
 TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_address_of_bind, each_node_may_have_any_ports,
          sentinel_names_a_node_that_announces_no_host, a_node_that_is_cut_off_or_removed_draws_no_clients,
          a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next, the_sentinel_port_asks_for_the_password_by_default,
-         an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password]
+         an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password,
+         a_sentinel_client_with_a_password_passes_over_a_node_that_sheds]
