@@ -254,6 +254,8 @@ static void metrics_role(struct server *s, struct buf *to)
     gauge(to, "avow_raft_is_ready", s->is_ready, "1: it has once been up to date since its start.");
     gauge(to, "avow_raft_is_behind", s->status.is_behind,
           "1: it has so much to apply that it answers LOADING.");
+    gauge(to, "avow_raft_sheds_clients", s->shed.is_active,
+          "1: it cannot serve, and sends its clients to the other nodes.");
     gauge(to, "avow_raft_voters", raft->config.incoming.count, "Members that vote.");
     gauge(to, "avow_raft_learners", raft->config.learners.count, "Members that do not.");
     gauge(to, "avow_raft_quarantined", s->consensus.quarantined,

@@ -135,7 +135,7 @@ FIGURES = {
     "raft_archive": "avow_archive_enabled", "raft_archive_index": "avow_archive_index",
     "raft_archive_segments": "avow_archive_segments_total", "raft_archive_failing_ms": "avow_archive_failing_seconds",
     "raft_archive_gaps": "avow_archive_gaps_total", "raft_ready": "avow_raft_is_ready",
-    "raft_behind": "avow_raft_is_behind",
+    "raft_behind": "avow_raft_is_behind", "raft_sheds_clients": "avow_raft_sheds_clients",
     "raft_disk_free": "avow_disk_free_bytes", "raft_messages_sent": "avow_raft_messages_sent_total",
     "raft_messages_received": "avow_raft_messages_received_total", "raft_log_writes": "avow_raft_log_writes_total",
     "raft_log_syncs_in_place": "avow_raft_log_syncs_in_place_total",
