@@ -12,38 +12,38 @@
 /* --- AUTH ------------------------------------------------------------------------------------- */
 
 /* Where no password is asked for there is none to guess; over the unix socket no stranger comes. */
-static bool may_be_guessed(const struct conn *c, struct bytes user)
+static bool may_be_guessed(const struct conn *c, const struct acl_user *u)
 {
-    const struct acl_user *u = acl_user_by_name(c->server->acl, user);
     return !c->is_unix && (u == NULL || !u->has_no_password);
 }
 
-/* By the users that this node knows. *wait_s > 0: it was not tried (guesses.h). */
-static bool try_password(struct conn *c, const struct exec *x, const struct guess *guess,
-                         unsigned *wait_s)
+/* The user that it opens on this node, or NULL. *wait_s > 0: it was not tried (guesses.h). */
+static const struct acl_user *try_password(struct conn *c, const struct exec *x,
+                                           const struct guess *guess, unsigned *wait_s)
 {
     struct server *s = c->server;
-    const bool is_guarded = may_be_guessed(c, guess->user);
+    const struct acl_user *u = acl_user_by_name(s->acl, guess->user);
+    const bool is_guarded = may_be_guessed(c, u);
     *wait_s = is_guarded ? guesses_wait_s(&s->guesses, c->address, guess->user, s->now_us) : 0;
     if (*wait_s > 0)
-        return false;
-    const struct acl_user *u = acl_user_by_name(s->acl, guess->user);
+        return NULL;
     if (u != NULL && acl_user_opens(u, guess->password)) {
         if (is_guarded)
             guesses_right(&s->guesses, c->address, guess->user);
-        return true;
+        return u;
     }
     if (is_guarded)
         guesses_wrong(&s->guesses, c->address, guess, s->now_us);
     acl_log_login(c, x, guess->user);
-    return false;
+    return NULL;
 }
 
 static bool login(struct conn *c, struct exec *x, struct guess guess)
 {
     unsigned wait_s;
-    if (try_password(c, x, &guess, &wait_s)) {
-        c->session.user = acl_user_by_name(c->server->acl, guess.user)->id;
+    const struct acl_user *u = try_password(c, x, &guess, &wait_s);
+    if (u != NULL) {
+        c->session.user = u->id;
         c->session.is_authenticated = true;
         return true;
     }
@@ -157,7 +157,7 @@ bool local_login_looks_right(struct conn *c, const struct exec *x)
         hello.auth = guess_of_auth(x);
     else if (!arg_is(x, 0, "hello") || parse_hello_options(x, &hello) != NULL || !hello.has_auth)
         return false;
-    return try_password(c, x, &hello.auth, &wait_s);
+    return try_password(c, x, &hello.auth, &wait_s) != NULL;
 }
 
 #define BAD_NAME "ERR Client names cannot contain spaces, newlines or special characters."
