@@ -99,8 +99,8 @@ bool shed_hangs_up(const struct conn *c)
     return c->server->shed.is_active && c->on_sentinel_port && !c->session.is_authenticated;
 }
 
-/* A client of Redis Cluster stays until it has had its MOVED: not every library follows one that
- * answers its login. */
+/* A client of Redis Cluster stays until it has had its MOVED: Redis never answers a login with
+ * one, so a library need not follow it there. */
 static bool is_ready_to_go(const struct conn *c)
 {
     const struct server *s = c->server;
