@@ -173,7 +173,8 @@ void conn_push(struct conn *c, struct bytes bytes)
     const struct slot *replying = c->server->replying;
     if (c->state == CONN_CLOSED)
         return;
-    if (replying != NULL && replying->conn == c) {
+    /* Some are left there by a read that was begun, and waits for an entry. */
+    if ((replying != NULL && replying->conn == c) || c->pushes.size > 0) {
         buf_append_bytes(&c->pushes, bytes);
         return;
     }
