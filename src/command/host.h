@@ -41,6 +41,8 @@ struct exec_host {
     /* A script has been running for a while, at its client: the others may be looked after.
      * may_end: it has changed nothing; true then ends it. Or NULL. */
     bool (*script_poll)(void *context, const struct exec *x, bool may_end);
+    /* A run of it is over, whether or not that is the one which replies. Or NULL. */
+    void (*script_ended)(void *context);
     /* A script's command was refused (x->command NULL: unknown), at its client. Or NULL. */
     void (*refused)(void *context, const struct exec *x, const char *code);
     /* Its user has no right to run x->command, at its client. Or NULL. */

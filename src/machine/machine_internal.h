@@ -46,6 +46,7 @@ struct machine {
     size_t replay_count;
     bool may_move;  /* a read runs that may go on to the log */
     bool may_store; /* or behind an entry that stores its source */
+    bool may_await_expiry; /* or behind one that deletes the due keys which it meets */
     enum read_result wants; /* READ_DONE, or READ_WANTS_...: what became of that */
 };
 

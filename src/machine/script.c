@@ -452,6 +452,12 @@ static void reply_end_of(struct exec *x, const struct script_run *run)
     }
 }
 
+bool script_will_run_again(const struct script_run *run)
+{
+    const struct machine *m = run->machine;
+    return m != NULL && m->may_await_expiry && keyspace_met_due(m->keyspace, NULL);
+}
+
 /* A rehearsal knows no gaps: it would come over all their deleted rows each time. */
 static void run_and_weigh(struct machine *m, struct script_run *run)
 {
@@ -480,6 +486,8 @@ void script_run_and_reply(struct script_run *run, struct bytes hint)
     run->protocol = 2;
     run->was_full = settings_are_full(x->settings, x->keyspace);
     run_and_weigh(m, run);
+    if (x->client != NULL && x->host->script_ended != NULL)
+        x->host->script_ended(x->host_context);
     if (!keyspace_is_read_only(x->keyspace)) /* a read that rides runs at its origin alone */
         m->entry_instructions += run->instructions;
     if (run->end == SCRIPT_RUNS)

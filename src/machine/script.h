@@ -90,6 +90,8 @@ const char *script_flag_name(size_t n); /* NULL behind the last */
 bool script_may_run(struct exec *x, uint32_t flags, bool read_only);
 /* Runs it and replies; the hint of whether it writes is kept under hint. */
 void script_run_and_reply(struct script_run *run, struct bytes hint);
+/* It has met a due key (READ_MET_DUE): what it would reply is dropped. */
+bool script_will_run_again(const struct script_run *run);
 /* numkeys key ... arg ... behind args[1]. false: *x has been answered. */
 bool script_keys_parse(struct exec *x, struct script_run *run);
 

@@ -191,7 +191,8 @@ static bool rehearses_in_vain(struct script_run *run)
 static void ask_host(struct script_engine *e, lua_State *L)
 {
     const struct exec *x = e->run == NULL ? NULL : e->run->outer;
-    if (x != NULL && (!rehearsal_goes_on(x) || rehearses_in_vain(e->run)))
+    if (x != NULL &&
+        (!rehearsal_goes_on(x) || rehearses_in_vain(e->run) || script_will_run_again(e->run)))
         end_run(L, SCRIPT_KILLED);
     if (x == NULL || x->client == NULL || x->host->script_poll == NULL)
         return;

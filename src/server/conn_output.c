@@ -134,8 +134,9 @@ void conns_flush(struct server *s)
     }
     if (keeps_caller)
         conn_note_output(s->busy.caller);
-    outlet_turn(s);
-    if (s->busy.caller == NULL)
+    if (s->busy.caller == NULL) { /* either might close it */
+        outlet_turn(s);
         client_memory_turn(s);
+    }
     io_threads_give(s->io);
 }

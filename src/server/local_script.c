@@ -30,6 +30,22 @@ static void begin_busy(struct server *s, const struct exec *x, bool may_end)
              may_end ? "yes" : "no");
 }
 
+/* Their replies use what the server has only once, and the caller's is half made. */
+static void serve_others(struct server *s)
+{
+    struct slot *replying = s->replying;
+    const struct buf discard = s->discard;
+    buf_init(&s->discard);
+    loop_wait(s->loop, 0);
+    listener_turn(s->listener); /* who wants to end it may have to connect first */
+    conns_turn(s);
+    conns_flush(s);
+    conns_reap(s);
+    buf_clear(&s->discard);
+    s->discard = discard;
+    s->replying = replying;
+}
+
 bool server_poll_script(struct server *s, const struct exec *x, bool may_end)
 {
     const uint64_t us = ticks_to_us(ticks_now() - s->script_begun);
@@ -44,11 +60,7 @@ bool server_poll_script(struct server *s, const struct exec *x, bool may_end)
     s->busy.look_us = now_us + LOOK_US;
     s->now_us = now_us;
     s->now_ms = clock_wall_ms();
-    loop_wait(s->loop, 0);
-    listener_turn(s->listener); /* who wants to end it may have to connect first */
-    conns_turn(s);
-    conns_flush(s);
-    conns_reap(s);
+    serve_others(s);
     return s->busy.kill;
 }
 

@@ -176,7 +176,6 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
     }
     struct slot *slot = slot_of(shard);
     struct conn *c = slot->conn;
-    server_end_script(context);
     script_trail_tell(context, c);
     slot->shard.record = NULL;
     c->lost_reply = c->lost_reply || reply->is_cut;
@@ -228,7 +227,6 @@ static const char *host_read_moves(void *context, struct reply_slot *shard)
     (void)context;
     struct slot *slot = slot_of(shard);
     struct conn *c = slot->conn;
-    server_end_script(c->server);
     script_trail_forget(c->server, c);
     const char *refusal = dispatch_moves(slot);
     if (refusal != NULL)
@@ -320,7 +318,6 @@ static void host_ran(void *context, const struct exec *x)
         return;
     }
     script_trail_tell(context, x->client);
-    server_end_script(context);
     dispatch_account_part(context, x);
     ((struct server *)context)->script_begun = ticks_now();
 }
@@ -328,6 +325,11 @@ static void host_ran(void *context, const struct exec *x)
 static bool host_script_poll(void *context, const struct exec *x, bool may_end)
 {
     return server_poll_script(context, x, may_end);
+}
+
+static void host_script_ended(void *context)
+{
+    server_end_script(context);
 }
 
 /* Inside EXEC: passwords among its arguments did not come along. */
@@ -400,6 +402,7 @@ const struct shard_host server_shard_host = {
              .receivers = host_receivers,
              .ran = host_ran,
              .script_poll = host_script_poll,
+             .script_ended = host_script_ended,
              .refused = host_refused,
              .denied = host_denied},
     .status = host_status,

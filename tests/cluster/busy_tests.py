@@ -1,0 +1,99 @@
+"""busy_tests.py -- other clients are served in the middle of a request: a script that takes long, a read that waits for an expiry."""
+import re
+import time
+
+from avow import Client, Cluster, Node, ReplyError, encode, patience
+
+SOON = ["--busy-reply-threshold", "1"]
+SPIN = "for i = 1, 3e7 do end "
+
+
+def is_busy(client: Client) -> bool:
+    try:
+        client.call("PING")
+    except ReplyError as error:
+        assert str(error).startswith("BUSY"), error
+        return True
+    return False
+
+
+def await_busy(client: Client) -> None:
+    end = time.monotonic() + patience(10)
+    while not is_busy(client):
+        assert time.monotonic() < end, "no script runs"
+
+
+def make_due(node: Node) -> None:
+    node.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+    node.call("SET", "due", 1, "PX", 20)
+    time.sleep(0.03)
+
+
+def bytes_until(client: Client, last: bytes) -> bytes:
+    got = b""
+    while last not in got:
+        part = client.socket.recv(1 << 16)
+        assert part, got[-200:]
+        got += part
+    return got
+
+
+def a_busy_script_may_meet_a_key_that_is_due() -> None:
+    """Its run is dropped, and it runs again behind the entry that deletes the key."""
+    with Cluster(3, namespaces=False, options=SOON) as cluster:
+        cluster.form()
+        node = cluster.leader()
+        caller, other = Client(node.address), Client(node.address)
+        late = node.call("SCRIPT", "LOAD", SPIN + "return redis.call('EXISTS', 'due')")
+        endless = node.call("SCRIPT", "LOAD", "redis.call('GET', 'due') while true do end")
+        for _ in range(3):
+            make_due(node)
+            caller.send("EVALSHA", late, 0)
+            await_busy(other)
+            while is_busy(other):
+                pass
+            assert caller.receive() == 0
+        make_due(node)
+        caller.send("EVALSHA", endless, 0)
+        await_busy(other)
+        assert other.call("SCRIPT", "KILL") == b"OK"
+        assert b"Script killed by user" in bytes_until(caller, b"\r\n"), "one kill is enough"
+        cluster.check_logs()
+
+
+def a_busy_script_keeps_its_client_s_caching() -> None:
+    with Cluster(1, namespaces=False, options=SOON) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        caller, other = Client(node.address), Client(node.address)
+        caller.socket.sendall(b"HELLO 3\r\nCLIENT TRACKING ON OPTIN\r\nCLIENT CACHING YES\r\n")
+        caller.send("EVAL", SPIN + "redis.call('GET', 'cached') return 'done'", 0)
+        await_busy(other)
+        other.call("HELLO", 2)
+        bytes_until(caller, b"done")
+        node.call("SET", "cached", 1)
+        caller.send("PING")
+        assert b"cached" in bytes_until(caller, b"PONG")
+
+
+def messages_keep_their_order_around_a_read_that_waits() -> None:
+    with Cluster(3, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.followers()[0]
+        subscriber, other, publisher = Client(node.address), Client(node.address), Client(cluster.leader().address)
+        subscriber.socket.sendall(b"HELLO 3\r\nSUBSCRIBE news\r\n")
+        bytes_until(subscriber, b"news")
+        count = 60
+        for _ in range(40):
+            make_due(node)
+            subscriber.socket.sendall(encode(["GET", "due"]))
+            for i in range(count):
+                publisher.call("PUBLISH", "news", "<%d>" % i)
+                if i % 2:
+                    other.call("PING")
+            got = bytes_until(subscriber, b"<%d>" % (count - 1))
+            assert list(map(int, re.findall(rb"<(\d+)>", got))) == list(range(count))
+
+
+TESTS = [a_busy_script_may_meet_a_key_that_is_due, a_busy_script_keeps_its_client_s_caching,
+         messages_keep_their_order_around_a_read_that_waits]
