@@ -108,6 +108,16 @@ struct acl *acl_new(void)
     return a;
 }
 
+struct acl *acl_copy_for(const struct acl *a, uint32_t id)
+{
+    struct acl *copy = xcalloc(1, sizeof(*copy));
+    const struct acl_user *user = acl_user_by_id(a, id);
+    set(copy, acl_user_copy(a->default_user));
+    if (user != NULL && user != a->default_user)
+        set(copy, acl_user_copy(user));
+    return copy;
+}
+
 void acl_free(struct acl *a)
 {
     if (a == NULL)

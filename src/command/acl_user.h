@@ -157,6 +157,8 @@ void acl_denial_text(const struct acl_denial *d, const struct command *c, struct
 /* --- all users (acl_table.c) ------------------------------------------------------------------ */
 
 struct acl *acl_new(void); /* the default user, who may do everything */
+/* For another thread: it judges the user of that id as a does now. */
+struct acl *acl_copy_for(const struct acl *a, uint32_t id);
 void acl_free(struct acl *a);
 /* Reads the rows again if they are others than those that *a was made from; cheap when not. */
 void acl_refresh(struct acl *a, struct keyspace *k);

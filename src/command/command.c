@@ -105,8 +105,8 @@ bool command_is_effect(const struct exec *x)
 /* Whether the keys that it looks at count as used (OBJECT IDLETIME, FREQ). */
 static void note_use(struct exec *x, bool counts)
 {
-    if (x->keyspace == NULL)
-        return; /* it looks at none */
+    if (x->keyspace == NULL || x->is_in_worker)
+        return; /* it looks at none, or in a view */
     keyspace_note_use(x->keyspace,
                       settings_keep_frequency(x->settings) ? ACCESS_FREQUENCY : ACCESS_TIME,
                       counts);

@@ -5,8 +5,10 @@
 
 #include "base/bytes.h"
 #include "command/events.h"
+#include "command/reply.h"
 
 struct acl_denial;
+struct command;
 struct exec;
 
 /* A key was changed; with name not NULL also a keyspace event of that class. */
@@ -16,6 +18,13 @@ struct key_change {
     uint32_t db;
     struct bytes key;
     const struct bytes *patch; /* all that is new since the key was last told (patch.h); or NULL */
+};
+
+/* A script's calls of one command that had the same outcome. */
+struct call_count {
+    const struct command *command;   /* NULL: unknown */
+    char error_code[ERROR_CODE_MAX]; /* empty: they succeeded */
+    uint64_t calls, refusals;
 };
 
 /* What commands ask of whoever runs them. Called on every node, in apply order, for writes. */
@@ -43,6 +52,10 @@ struct exec_host {
     bool (*script_poll)(void *context, const struct exec *x, bool may_end);
     /* A run of it is over, whether or not that is the one which replies. Or NULL. */
     void (*script_ended)(void *context);
+    /* Whether begins() or ran() have to see each command of x->client's script. NULL: no. */
+    bool (*is_observed)(void *context, const struct exec *x);
+    /* In place of ran() and refused(), for a script that ran in a worker. Or NULL. */
+    void (*counted)(void *context, const struct call_count *count);
     /* A script's command was refused (x->command NULL: unknown), at its client. Or NULL. */
     void (*refused)(void *context, const struct exec *x, const char *code);
     /* Its user has no right to run x->command, at its client. Or NULL. */

@@ -33,6 +33,7 @@ struct part {
 struct long_read {
     struct part *parts[PARTS_MAX];
     uint32_t count;
+    struct long_task *task;
     bool is_transaction;
     struct buf frame; /* what the transaction has replied in the data loop */
     struct buf out;
@@ -56,7 +57,7 @@ static struct view *view_of_keys(struct exec *x, size_t dirty_max)
 
 static bool is_long(const struct exec *x, uint64_t work)
 {
-    return x->long_rows > 0 && work >= x->long_rows && !x->in_script &&
+    return x->long_rows > 0 && work >= x->long_rows &&
            (x->long_read == NULL || x->long_read->count < PARTS_MAX);
 }
 
@@ -64,27 +65,29 @@ static bool add_part(struct exec *x, struct view *view)
 {
     if (view == NULL)
         return false;
+    const struct exec *whole = x->in_script ? x->script : x;
     if (x->long_read == NULL)
         x->long_read = xcalloc(1, sizeof(*x->long_read));
     struct part *p = xcalloc(1, sizeof(*p));
     p->read = x->long_read;
     p->read->parts[p->read->count++] = p;
     p->view = view;
-    p->run = x->command->run;
+    p->run = whole->command->run;
     p->settings = *x->settings;
     arena_init(&p->arena);
-    struct bytes *args = arena_alloc(&p->arena, x->arg_count * sizeof(*args));
-    for (uint32_t i = 0; i < x->arg_count; i++)
-        args[i] = arena_copy(&p->arena, x->args[i]);
+    struct bytes *args = arena_alloc(&p->arena, whole->arg_count * sizeof(*args));
+    for (uint32_t i = 0; i < whole->arg_count; i++)
+        args[i] = arena_copy(&p->arena, whole->args[i]);
     p->exec = (struct exec){
         .settings = &p->settings,
-        .command = x->command,
+        .command = whole->command,
         .args = args,
-        .arg_count = x->arg_count,
-        .db = x->db,
+        .arg_count = whole->arg_count,
+        .db = whole->db,
         .chance = &p->chance,
-        .reply = {.out = &p->read->out, .protocol = x->reply.protocol},
+        .reply = {.out = &p->read->out, .protocol = whole->reply.protocol},
         .level = x->level,
+        .long_read = p->read,
         .is_in_worker = true,
     };
     prng_seed(&p->chance, prng_next(x->chance));
@@ -98,6 +101,8 @@ bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
         return x->is_taken;
     if (x->rehearsal != NULL)
         return x->is_taken = true;
+    if (x->in_script)
+        return add_part(x, view_open_state(x->keyspace));
     const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
     return add_part(x, view_of_keys(x, DIRTY_ROWS + (is_in_memory ? rows : work) / 2));
 }
@@ -144,12 +149,36 @@ bool long_read_takes_unnamed(struct exec *x, uint64_t count)
     if (x->is_taken || x->rehearsal != NULL || !is_long(x, work) ||
         cache_has_all(keyspace_cache(x->keyspace)))
         return x->is_taken;
-    return add_part(x, view_open_all(x->keyspace, x->db, DIRTY_ROWS + work));
+    return add_part(x, x->in_script ? view_open_state(x->keyspace)
+                                    : view_open_all(x->keyspace, x->db, DIRTY_ROWS + work));
 }
 
 void long_read_set_run(struct exec *x, void (*run)(struct exec *x))
 {
     x->long_read->parts[x->long_read->count - 1]->run = run;
+}
+
+uint64_t long_read_rows_of_script(const struct exec *x)
+{
+    struct cache_stats stats;
+    cache_stats(keyspace_cache(x->keyspace), &stats);
+    const uint64_t copied = stats.dirty_rows + (stats.dirty_bytes + stats.frozen_bytes) / ROW_BYTES;
+    return MAX(x->long_rows, copied - MIN(copied, DIRTY_ROWS));
+}
+
+void long_read_set_task(struct long_read *r, struct long_task *task)
+{
+    r->task = task;
+}
+
+struct long_task *long_read_task(const struct long_read *r)
+{
+    return r->task;
+}
+
+const struct exec *long_read_first(const struct long_read *r)
+{
+    return &r->parts[0]->exec;
 }
 
 void long_read_leave_out(struct exec *x, const struct reply *before, size_t size)
@@ -176,11 +205,11 @@ void long_read_detach(struct exec *x, size_t begin)
 
 /* --- in the worker ---------------------------------------------------------------------------- */
 
-bool long_read_goes_on(struct exec *x)
+bool long_read_goes_on(const struct exec *x)
 {
     if (!x->is_in_worker)
         return true;
-    struct long_read *r = container_of(x, struct part, exec)->read;
+    struct long_read *r = x->long_read;
     r->is_given_up = r->is_given_up || !r->worker->is_wanted(r->worker->context);
     return !r->is_given_up;
 }
@@ -195,7 +224,10 @@ static void run_part(struct part *p, const struct long_read_worker *w)
     x->reply.size_max = p->read->reply.size_max;
     x->arena = &arena;
     x->keyspace = view_enter(p->view);
-    p->run(x);
+    if (p->read->task != NULL)
+        p->read->task->run(p->read->task, x);
+    else
+        p->run(x);
     view_leave(p->view);
     arena_clear(&arena);
     x->arena = NULL;
@@ -260,6 +292,8 @@ void long_read_free(struct long_read *r)
         arena_clear(&r->parts[i]->arena);
         free(r->parts[i]);
     }
+    if (r->task != NULL)
+        r->task->free(r->task);
     buf_clear(&r->frame);
     buf_clear(&r->out);
     free(r);

@@ -5,7 +5,8 @@
  *     data loop:  its reply is delivered
  *
  * In a transaction of reads each such command has its own view, all of one moment, and its reply is
- * put between those of the others. No command of a script is long, nor one that all nodes run.
+ * put between those of the others. A command of a script takes its whole script along
+ * (machine/script_long.c). No command that all nodes run is long.
  * It may use its arguments, the settings, chance and its keys, but not the host. */
 
 #ifndef COMMAND_LONG_READ_H
@@ -41,9 +42,21 @@ static inline bool long_read_takes_rest(struct exec *x, const struct object *o, 
 /* After it was taken, for a command that the host answers: what the worker runs in its place. */
 void long_read_set_run(struct exec *x, void (*run)(struct exec *x));
 
+/* From so many rows on the script x is long: it is worth a view of the whole state. */
+uint64_t long_read_rows_of_script(const struct exec *x);
+/* What the worker runs for a script; freed with its read. */
+struct long_task {
+    void (*run)(struct long_task *task, struct exec *x);
+    void (*free)(struct long_task *task);
+};
+void long_read_set_task(struct long_read *r, struct long_task *task);
+struct long_task *long_read_task(const struct long_read *r); /* NULL: it is no script */
+/* Only its command and arguments may be looked at. */
+const struct exec *long_read_first(const struct long_read *r);
+
 /* Before each key of a database that it comes to, which can take minutes. false: nobody wants the
  * reply any more, the command may end with any. */
-bool long_read_goes_on(struct exec *x);
+bool long_read_goes_on(const struct exec *x);
 
 /* After a command of a transaction that was taken. before, size: of the reply when it began. */
 void long_read_leave_out(struct exec *x, const struct reply *before, size_t size);

@@ -184,6 +184,8 @@ bool cache_read_store(struct cache *c, struct bytes key, uint32_t hash)
     const enum status status = kv_get(c->kv, key, &c->loaded, &e);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND)
         cache_read_failed(&e);
+    c->store_work +=
+        status == STATUS_OK ? CACHE_WORK_LOOKUP + c->loaded.size / CACHE_WORK_BYTES : 1;
     return status == STATUS_OK;
 }
 
@@ -641,6 +643,11 @@ bool cache_has_slices(const struct cache *c)
 uint64_t cache_misses(const struct cache *c)
 {
     return c->misses;
+}
+
+uint64_t cache_store_work(const struct cache *c)
+{
+    return c->store_work + c->passed;
 }
 
 void cache_stats(const struct cache *c, struct cache_stats *stats)

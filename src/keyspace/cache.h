@@ -300,4 +300,9 @@ struct cache_stats {
 void cache_stats(const struct cache *c, struct cache_stats *stats);
 uint64_t cache_misses(const struct cache *c); /* that one alone, at no cost */
 
+/* What its own thread has read of the store so far, in steps of a walk over small rows. */
+#define CACHE_WORK_BYTES 256 /* of a row count as one more */
+#define CACHE_WORK_LOOKUP 32 /* that finds its row; filters answer the others */
+uint64_t cache_store_work(const struct cache *c);
+
 #endif

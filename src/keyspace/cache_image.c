@@ -99,6 +99,7 @@ bool cache_image_get(struct cache *c, struct kv_range bounds, struct cache_image
     }
     if (row == NULL) {
         c->misses++;
+        c->store_work += CACHE_WORK_LOOKUP;
         row = image_load(c, bounds, key);
     } else {
         c->hits++;

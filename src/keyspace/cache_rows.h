@@ -150,6 +150,7 @@ struct cache {
     void *before_cut_context;
     size_t bytes, dirty_bytes, frozen_bytes;
     uint64_t hits, misses, evictions, passed;
+    uint64_t store_work; /* cache_store_work(), without passed */
 };
 
 static inline bool cache_is_flushing(const struct cache *c)

@@ -374,6 +374,12 @@ struct key_lookups keyspace_lookups(const struct keyspace *k)
     return k->lookups;
 }
 
+void keyspace_add_lookups(struct keyspace *k, struct key_lookups more)
+{
+    k->lookups.hits += more.hits;
+    k->lookups.misses += more.misses;
+}
+
 void keyspace_set_touched(struct keyspace *k, uint64_t touched)
 {
     k->touched = touched;

@@ -92,6 +92,16 @@ struct view *view_open_all(struct keyspace *k, uint32_t db, size_t dirty_max)
     return open_database(k, db, true, dirty_max);
 }
 
+struct view *view_open_state(struct keyspace *k)
+{
+    const struct bytes empty_prefix = BYTES("\0\0\0\0");
+    CHECK(k->is_reading);
+    struct cache_view *rows = cache_view_open(k->cache, empty_prefix, SIZE_MAX, NULL);
+    if (rows != NULL)
+        note_first_due(k);
+    return view_of(k, rows);
+}
+
 struct view *view_open(struct keyspace *k, uint32_t db, const struct bytes *names, size_t count,
                        size_t dirty_max)
 {

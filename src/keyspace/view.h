@@ -18,6 +18,8 @@ struct view *view_open(struct keyspace *k, uint32_t db, const struct bytes *name
                        size_t dirty_max);
 /* The same of all keys of db with their values. */
 struct view *view_open_all(struct keyspace *k, uint32_t db, size_t dirty_max);
+/* The same of all rows, however many are to be copied. NULL: other views hold too many. */
+struct view *view_open_state(struct keyspace *k);
 void view_close(struct view *v);
 
 /* Once. The keyspace is read-only, and wrong about all that was not asked for. */

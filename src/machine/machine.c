@@ -359,6 +359,7 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
     m->may_move = run->request->kind == REQ_COMMAND && !(run->request->flags & REQUEST_READ);
     m->may_store = run->may_store;
     m->may_await_expiry = !run->judge_by_log;
+    m->may_come_back = run->may_come_back && run->request->kind == REQ_COMMAND;
     keyspace_read_begin(m->keyspace, now_ms);
     import_source_begin(m, run->request);
     read_request(m, run, &x, &block);
@@ -367,7 +368,7 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
     keyspace_read_end(m->keyspace);
     if (!met_due && block.waits)
         run->reader = waiters_add_reader(m, run, &block);
-    m->may_move = m->may_store = m->may_await_expiry = false;
+    m->may_move = m->may_store = m->may_await_expiry = m->may_come_back = false;
     arena_reset(&m->arena);
     if (met_due || m->wants != READ_DONE) { /* nothing was said */
         long_read_free(x.long_read);

@@ -73,8 +73,11 @@ struct machine_entry {
  * last requests were left out because it, or an earlier one of its origin, was full. */
 uint32_t machine_apply(struct machine *m, const struct machine_entry *entry);
 
+#define SCRIPT_KILLED_TEXT "ERR Error running script: Script killed by user with SCRIPT KILL."
+
 enum read_result {
-    READ_DONE, READ_MET_DUE, READ_WAITS, READ_WANTS_LOG, READ_WANTS_SOURCE, READ_IS_LONG
+    READ_DONE, READ_MET_DUE, READ_WAITS, READ_WANTS_LOG, READ_WANTS_SOURCE, READ_IS_LONG,
+    READ_WANTS_LOOP
 };
 
 /* Runs a command with CMD_READ, or an EXEC without watches of such alone, at now_ms. READ_MET_DUE:
@@ -91,6 +94,7 @@ struct read_run {
     const struct request *request;
     uint64_t now_ms;
     bool judge_by_log, may_store;
+    bool may_come_back;          /* from a worker, to run again: only then a script may be long */
     struct reply *reply;
     void *client;
     struct buf *names;
@@ -102,6 +106,9 @@ struct read_run {
     const struct command *command; /* out: what ran; NULL: no single command */
 };
 enum read_result machine_read(struct machine *m, struct read_run *run);
+/* Once, after long_read_run(). READ_DONE: it has a reply. Else it was a script that has taken no
+ * effect: READ_WANTS_LOG, or READ_WANTS_LOOP to be read again, without may_come_back. */
+enum read_result machine_long_result(struct machine *m, struct long_read *read);
 
 /* Before the first of several encoded requests is applied or read: asks for the keys of the next
  * ones (ahead.c), and returns for how many, 1 to 32. A hint; it changes nothing. *missing: a bit

@@ -47,6 +47,7 @@ struct machine {
     bool may_move;  /* a read runs that may go on to the log */
     bool may_store; /* or behind an entry that stores its source */
     bool may_await_expiry; /* or behind one that deletes the due keys which it meets */
+    bool may_come_back;    /* read_run's */
     enum read_result wants; /* READ_DONE, or READ_WANTS_...: what became of that */
 };
 

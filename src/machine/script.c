@@ -422,8 +422,9 @@ bool script_keys_parse(struct exec *x, struct script_run *run)
     return true;
 }
 
-static void reply_end_of(struct exec *x, const struct script_run *run)
+void script_reply_failure(const struct script_run *run)
 {
+    struct exec *x = run->outer;
     const struct settings *s = x->settings;
     switch (run->end) {
     case SCRIPT_OVER_INSTRUCTIONS:
@@ -445,11 +446,25 @@ static void reply_end_of(struct exec *x, const struct script_run *run)
         reply_over_room(x);
         return;
     case SCRIPT_KILLED:
-        reply_error(x, "ERR Error running script: Script killed by user with SCRIPT KILL.");
+        reply_error(x, SCRIPT_KILLED_TEXT);
         return;
     case SCRIPT_RUNS:
-    case SCRIPT_WANTS_LOG: panic("script %s has not ended", run->name);
+        if (run->failed) {
+            reply_error_bytes(x, buf_bytes(run->error));
+            x->reply.errors_counted += run->error_was_counted;
+        }
+        return;
+    case SCRIPT_WANTS_LOG:
+    case SCRIPT_IS_LONG:
+    case SCRIPT_WANTS_LOOP: return;
     }
+}
+
+void script_note_writer(struct machine *m, const struct script_run *run)
+{
+    script_hints_note_writer(&m->scripts->hints, script_hint_of_name(run->hint));
+    if (run->library.size == 0)
+        script_hints_note_writer(&m->scripts->hints, script_hint_of_shape(run->source));
 }
 
 bool script_will_run_again(const struct script_run *run)
@@ -485,6 +500,9 @@ void script_run_and_reply(struct script_run *run, struct bytes hint)
     run->db = x->db;
     run->protocol = 2;
     run->was_full = settings_are_full(x->settings, x->keyspace);
+    run->may_move = m->may_move;
+    run->hint = hint;
+    script_allow_leaving(run);
     run_and_weigh(m, run);
     if (x->client != NULL && x->host->script_ended != NULL)
         x->host->script_ended(x->host_context);
@@ -495,18 +513,12 @@ void script_run_and_reply(struct script_run *run, struct bytes hint)
     else
         script_effects_drop(run);
     if (run->end == SCRIPT_WANTS_LOG) {
-        script_hints_note_writer(&m->scripts->hints, script_hint_of_name(hint));
-        if (run->library.size == 0)
-            script_hints_note_writer(&m->scripts->hints, script_hint_of_shape(run->source));
+        script_note_writer(m, run);
         m->wants = READ_WANTS_LOG;
         if (x->reply.out != NULL)
             buf_truncate(x->reply.out, begun);
-    } else if (run->end != SCRIPT_RUNS) {
-        reply_end_of(x, run);
-    } else if (run->failed) {
-        reply_error_bytes(x, buf_bytes(&error));
-        x->reply.errors_counted += run->error_was_counted;
     }
+    script_reply_failure(run);
     buf_clear(&error);
 }
 

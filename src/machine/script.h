@@ -27,6 +27,8 @@ enum script_flags {
 enum script_end {
     SCRIPT_RUNS,      /* or has ended by itself, be it with an error */
     SCRIPT_WANTS_LOG, /* met a write command in the read-only keyspace */
+    SCRIPT_IS_LONG,   /* a worker starts it anew */
+    SCRIPT_WANTS_LOOP, /* there it met what only the data loop can do */
     SCRIPT_OVER_INSTRUCTIONS,
     SCRIPT_OVER_MEMORY,
     SCRIPT_OVER_WRITES,
@@ -36,7 +38,7 @@ enum script_end {
 
 /* What is to run, and what became of it. */
 struct script_run {
-    struct machine *machine; /* NULL in a rehearsal */
+    struct machine *machine; /* NULL outside of the data loop */
     struct exec *outer;   /* of the EVAL or FCALL: replies, database, chance */
     const char *name;     /* sha or function, as errors call it */
     struct bytes source;  /* Lua, with its "#!" line; a function's library, until it is compiled */
@@ -45,6 +47,8 @@ struct script_run {
     uint32_t key_count, arg_count;
     uint32_t flags;       /* enum script_flags */
     bool read_only;       /* write commands are errors */
+    bool may_move;        /* in the read-only keyspace they end it with SCRIPT_WANTS_LOG */
+    struct bytes hint;    /* under which it is kept that it writes */
 
     /* while it runs: script_call.c */
     uint32_t db;
@@ -53,6 +57,7 @@ struct script_run {
     bool has_written;     /* a savepoint stands */
     bool was_full;        /* over maxmemory when it began */
     struct script_effects *effects;
+    uint64_t leaves_at;   /* from this cache_store_work() on it is long; 0: never */
     uint32_t idle_checks; /* of a rehearsal, since its last command */
 
     enum script_end end;
@@ -90,6 +95,9 @@ const char *script_flag_name(size_t n); /* NULL behind the last */
 bool script_may_run(struct exec *x, uint32_t flags, bool read_only);
 /* Runs it and replies; the hint of whether it writes is kept under hint. */
 void script_run_and_reply(struct script_run *run, struct bytes hint);
+/* After a run: its error, if it has ended with one and does not run again elsewhere. */
+void script_reply_failure(const struct script_run *run);
+void script_note_writer(struct machine *m, const struct script_run *run);
 /* It has met a due key (READ_MET_DUE): what it would reply is dropped. */
 bool script_will_run_again(const struct script_run *run);
 /* numkeys key ... arg ... behind args[1]. false: *x has been answered. */
@@ -109,6 +117,14 @@ struct rehearsal *script_rehearsal_new(struct machine *m, const struct command *
 /* script_call() in it: replies, or sets run->end. */
 void script_rehearse_call(struct script_run *run, const struct bytes *args, uint32_t arg_count,
                           struct buf *reply);
+
+/* --- script_long.c ---------------------------------------------------------------------------- */
+
+void script_allow_leaving(struct script_run *run); /* sets leaves_at, before it runs */
+/* Before each command. true: x->is_taken; else the command may yet come to that. */
+bool script_leaves_before(struct script_run *run, struct exec *x);
+void script_leave(struct script_run *run, struct long_read *read); /* of that command */
+bool script_needs_loop(const struct command *c); /* of one that does not write */
 
 /* --- script_function.c ------------------------------------------------------------------------ */
 

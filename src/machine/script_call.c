@@ -164,7 +164,7 @@ static const char *refusal_of(const struct script_run *run, const struct exec *x
     const char *lacking = right_lacking(run, x);
     if (lacking != NULL)
         return lacking;
-    const char *follows = follow_refusal(run->machine, x);
+    const char *follows = run->machine == NULL ? NULL : follow_refusal(run->machine, x);
     if (follows != NULL && !((flags & CMD_WRITE) && keyspace_is_read_only(run->outer->keyspace)))
         return follows;
     if (run->read_only && ((flags & CMD_WRITE) || is_publish(x->command)))
@@ -288,6 +288,8 @@ static void fill(struct script_run *run, struct exec *x, struct buf *reply)
         .user = outer->user,
         .acl = outer->acl,
         .level = outer->level,
+        .is_in_worker = outer->is_in_worker,
+        .long_read = outer->long_read,
         .made = outer->made,
         .made_max = keyspace_is_read_only(outer->keyspace) ? outer->settings->apply_bytes_max
                                                            : outer->made_max,
@@ -318,6 +320,20 @@ static void note_writes(struct script_run *run, struct exec *x)
         run->end = SCRIPT_OVER_ROOM;
 }
 
+static void run_command(struct script_run *run, struct exec *x)
+{
+    if (x->command->flags & CMD_LOCAL)
+        run_local(run, x);
+    else
+        command_execute(x);
+    if (!keyspace_is_read_only(x->keyspace))
+        tell_expired(x);
+    if (x->client != NULL && run->outer->host->ran != NULL)
+        run->outer->host->ran(run->outer->host_context, x);
+    arena_reset(&run->effects->arena);
+    note_writes(run, x);
+}
+
 bool script_call(struct script_run *run, const struct bytes *args, uint32_t arg_count,
                  struct buf *reply, struct buf *error)
 {
@@ -341,10 +357,14 @@ bool script_call(struct script_run *run, const struct bytes *args, uint32_t arg_
         (x.command->flags & CMD_WRITE) && !command_reads(x.command, args, arg_count);
     const bool writes = changes || is_publish(x.command);
     if (writes && keyspace_is_read_only(run->outer->keyspace)) {
-        if (run->machine->may_move)
+        if (run->may_move)
             run->end = SCRIPT_WANTS_LOG;
         else
             buf_append_string(error, "Write commands are not allowed from read-only scripts.");
+        return false;
+    }
+    if (run->outer->is_in_worker && script_needs_loop(x.command)) {
+        run->end = SCRIPT_WANTS_LOOP;
         return false;
     }
     if (changes && !run->has_written) {
@@ -352,15 +372,9 @@ bool script_call(struct script_run *run, const struct bytes *args, uint32_t arg_
         run->has_written = true;
     }
     fill(run, &x, reply);
-    if (x.command->flags & CMD_LOCAL)
-        run_local(run, &x);
-    else
-        command_execute(&x);
-    if (!keyspace_is_read_only(x.keyspace))
-        tell_expired(&x);
-    if (x.client != NULL && run->outer->host->ran != NULL)
-        run->outer->host->ran(run->outer->host_context, &x);
-    arena_reset(&run->effects->arena);
-    note_writes(run, &x);
+    if (!script_leaves_before(run, &x))
+        run_command(run, &x);
+    if (x.is_taken)
+        script_leave(run, x.long_read);
     return true;
 }

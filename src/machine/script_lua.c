@@ -565,7 +565,7 @@ static bool prepare_library(struct script_engine *e, lua_State *L)
     if (!call_within_limits(e, own))
         return false;
     lua_pop(L, 1);
-    const bool engine_stays = e->run->outer->rehearsal == NULL;
+    const bool engine_stays = e->run->machine != NULL;
     if (engine_stays && !e->has_collected && e->bytes < before + KEPT_MAX)
         lua_keep_library(e);
     return true;

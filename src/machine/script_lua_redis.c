@@ -93,8 +93,8 @@ static bool call(lua_State *L, struct script_run *run)
             lua_settop(L, 0);
             lua_charge_bytes(L, e->reply.size);
             lua_push_reply(L, buf_bytes(&e->reply));
-        } else if (run->end == SCRIPT_WANTS_LOG) {
-            e->end = SCRIPT_WANTS_LOG;
+        } else if (run->end != SCRIPT_RUNS) {
+            e->end = run->end;
         } else {
             lua_push_error(L, buf_bytes(&e->text));
             lua_pushboolean(L, true);

@@ -275,7 +275,7 @@ static uint64_t long_rows(void *context, uint32_t ordinal)
 static void is_long(void *context, uint32_t ordinal, struct long_read *read)
 {
     struct shard *s = context;
-    long_reads_begin(s, read, batch_record(s->applying, ordinal - 1));
+    long_reads_begin(s, read, batch_record(s->applying, ordinal - 1), NULL);
 }
 
 void apply_host(const struct exec_host *exec, struct machine_host *host)

@@ -22,6 +22,7 @@ struct record {
     uint64_t since_us;
     uint64_t wait_until_us; /* waited before, and was told until when (NEVER: for ever); 0 = no */
     uint32_t rehearsal;     /* the number of a read's; 0: it had none */
+    uint8_t came_back;      /* from a worker, with this enum read_result; 0: no */
     bool is_blocked;        /* of a struct blocked, not of a batch */
 };
 

@@ -22,6 +22,7 @@ void install_take(struct shard *s, const struct shard_mail *mail)
     s->install.index = mail->index;
     s->install.term = mail->term;
     s->install.step = INSTALL_DUE;
+    long_reads_end_scripts(s, SHARD_LOADING_TEXT);
 }
 
 static void change_state(struct shard *s)

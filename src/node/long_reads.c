@@ -1,8 +1,10 @@
-/* long_reads.c -- reads that run in WORKER_LONG (command/long_read.h), and their replies.
+/* long_reads.c -- reads that run in workers (command/long_read.h), and their replies.
  *
  * A long read took effect when it was handed over. Later reads of its connection wait all the same
  * (cold.c), or their replies would pile up behind it. Those that are in the log already, or have
- * waited for the same expiry, cannot wait: the host keeps their replies. */
+ * waited for the same expiry, cannot wait: the host keeps their replies.
+ *
+ * A script is long only if all later reads do wait, since it may come back without effect. */
 
 #include "node/shard_internal.h"
 
@@ -18,6 +20,9 @@ struct long_job {
     struct long_read *read;
     struct record record;
     struct batch *later; /* reads of its connection; NULL: they wait no more */
+    struct shard_script script; /* exec NULL: it is none */
+    struct buf request;         /* a script's */
+    const char *error;          /* not NULL: its reply, whatever the worker makes */
     atomic_bool is_unwanted;
     bool has_run;
     uint64_t took_us;
@@ -55,6 +60,7 @@ static void job_free(struct long_job *j)
     j->shard->long_count--;
     queue_remove(&j->node);
     long_read_free(j->read);
+    buf_clear(&j->request);
     free(j);
 }
 
@@ -63,8 +69,14 @@ static void done(struct job *job)
     struct long_job *j = container_of(job, struct long_job, job);
     struct shard *s = j->shard;
     struct reply_slot *slot = j->record.slot;
-    if (!j->has_run) {
+    if (j->has_run && j->error == NULL && slot != NULL)
+        j->record.came_back = (uint8_t)machine_long_result(s->machine, j->read);
+    if (j->error != NULL) {
+        shard_refuse(s, &j->record, j->error);
+    } else if (!j->has_run) {
         shard_refuse(s, &j->record, "ERR this node stops, not executed");
+    } else if (j->record.came_back != READ_DONE) {
+        reads_come_back(s, buf_bytes(&j->request), &j->record);
     } else if (slot != NULL) {
         struct reply reply = {.protocol = 2};
         void *client = NULL;
@@ -88,7 +100,8 @@ uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot)
     return s->o.long_read_rows > 0 ? s->o.long_read_rows : LONG_READ_ROWS;
 }
 
-void long_reads_begin(struct shard *s, struct long_read *read, struct record *record)
+void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
+                      const struct request *request)
 {
     if (record->slot == NULL) { /* forgotten while it ran */
         long_read_free(read);
@@ -101,10 +114,48 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     j->shard = s;
     j->read = read;
     j->later = cold_hold(s, record->slot->owner);
+    const bool is_script = long_read_task(read) != NULL;
+    if (is_script) {
+        request_encode(&j->request, request);
+        j->script = (struct shard_script){
+            .exec = long_read_first(read), .owner = record->slot->owner, .since_us = now_us(j)};
+    }
     record_move(&j->record, record);
     queue_push_back(&s->long_reads, &j->node);
     s->long_count++;
-    s->o.workers.submit(s->o.workers.context, WORKER_LONG, &j->job);
+    s->o.workers.submit(s->o.workers.context, is_script ? WORKER_SCRIPT : WORKER_LONG, &j->job);
+}
+
+struct shard_script *shard_next_script(struct shard *s, struct shard_script *before)
+{
+    const struct queue *all = &s->long_reads;
+    struct queue_node *n = queue_first(all);
+    if (before != NULL)
+        n = queue_next(all, &container_of(before, struct long_job, script)->node);
+    for (; n != NULL; n = queue_next(all, n)) {
+        struct long_job *j = container_of(n, struct long_job, node);
+        if (j->script.exec != NULL && !atomic_load(&j->is_unwanted))
+            return &j->script;
+    }
+    return NULL;
+}
+
+static void end_script(struct shard_script *script, const char *error)
+{
+    struct long_job *j = container_of(script, struct long_job, script);
+    j->error = error;
+    atomic_store(&j->is_unwanted, true);
+}
+
+void shard_kill_script(struct shard_script *script)
+{
+    end_script(script, SCRIPT_KILLED_TEXT);
+}
+
+void long_reads_end_scripts(struct shard *s, const char *error)
+{
+    for (struct shard_script *script = NULL; (script = shard_next_script(s, script)) != NULL;)
+        end_script(script, error);
 }
 
 void long_reads_forgotten(struct shard *s, const struct record *record)

@@ -43,6 +43,12 @@ tests_unit_test_rehearse_script_SOURCES = tests/unit/test_rehearse_script.c test
 tests_unit_test_rehearse_script_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_rehearse_script_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/test_long_script
+tests_unit_test_long_script_SOURCES = tests/unit/test_long_script.c tests/unit/cold_world.h \
+	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
+tests_unit_test_long_script_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_long_script_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/test_read_ahead
 tests_unit_test_read_ahead_SOURCES = tests/unit/test_read_ahead.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h

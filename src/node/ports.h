@@ -124,6 +124,7 @@ enum worker {
     WORKER_REST, /* when a node has nothing else to do */
     WORKER_PURGE, /* reads the rows of what was deleted; nobody waits for it */
     WORKER_LONG, /* reads of very many rows; several of its jobs at once, in no order */
+    WORKER_SCRIPT, /* scripts that do so, and may never end; the same */
     WORKER_READ, /* single rows for a read, and other work of milliseconds; the same */
     WORKER_ENTRY, /* single rows for an entry, which all clients wait for; the same */
     WORKERS

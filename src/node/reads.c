@@ -254,6 +254,18 @@ void reads_entry_applied(struct shard *s, struct batch *b)
     b->due = NULL;
 }
 
+void reads_come_back(struct shard *s, struct bytes request, struct record *record)
+{
+    struct batch *again = NULL;
+    struct reader reader;
+    struct request r;
+    reader_init(&reader, request);
+    const bool is_whole = request_decode(&reader, &s->arena, &r);
+    CHECK(is_whole);
+    defer(s, &again, &r, record);
+    queue_push_back(&s->read_again, &again->node);
+}
+
 /* Its batch was given up for lack of a majority; reads that had waited even longer than that. */
 void reads_entry_lost(struct shard *s, struct batch *b)
 {
@@ -337,12 +349,18 @@ static bool run_read(struct shard *s, const struct request *r, struct record *re
         add_to_log(s, *r, record);
         return true;
     }
+    if (record->came_back == READ_WANTS_LOG) {
+        move_to_log(s, *r, record);
+        return true;
+    }
     host->reply_begin(s->o.context, slot, &reply, &client);
     struct read_run run = {
         .request = r,
         .now_ms = clock_ms,
         .judge_by_log = mode != RUN_READY,
         .may_store = mode != RUN_STALE && s->space == SPACE_PLENTY,
+        /* Reads that have waited with it would not wait again. */
+        .may_come_back = !record->came_back && (mode == RUN_READY || slot->is_last),
         .reply = &reply,
         .client = client,
         .names = &s->names,
@@ -361,7 +379,7 @@ static bool run_read(struct shard *s, const struct request *r, struct record *re
     }
     s->reads++;
     if (result == READ_IS_LONG) {
-        long_reads_begin(s, run.long_read, record);
+        long_reads_begin(s, run.long_read, record, r);
         return true;
     }
     if (result == READ_WAITS) {

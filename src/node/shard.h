@@ -29,6 +29,7 @@ struct reply_slot {
                           when one has to wait for an expiry (§3.10). NULL: nobody's, no order */
     bool is_admitted;  /* it is taken without asking for room: the caller bounds such requests */
     bool is_urgent;    /* set by the host, in reply_begin at the latest: it may not be late */
+    bool is_last;      /* the same: no later request of its owner is in flight */
     uint64_t worker_us; /* set by the shard: so long it ran in a worker, before reply_begin */
 };
 
@@ -55,7 +56,8 @@ struct shard_host {
     /* The request of slot waits in the log's state; its reply is begun again some day. */
     void (*waits)(void *context, struct reply_slot *slot);
     /* The read of slot has taken effect, and a worker makes its reply, which is begun again then.
-     * Later requests of its owner may be answered first. Or NULL. */
+     * Later requests of its owner may be answered first, unless it is a script: that may yet run
+     * again, or move. Or NULL. */
     void (*is_late)(void *context, struct reply_slot *slot);
     /* A script, given to shard_read without REQUEST_READ, came to a write: it goes to the log now,
      * as if given to shard_write. Not NULL: it is refused with this text. */
@@ -133,6 +135,17 @@ uint64_t shard_read_batch(const struct shard *s);
 /* What this node has applied is all that was acknowledged anywhere before now, and needs nobody's
  * word for it (lease.h). */
 bool shard_is_current(const struct shard *s);
+
+/* A script or function that was given to a worker; good until the next turn. */
+struct shard_script {
+    const struct exec *exec; /* its command and arguments */
+    const void *owner;
+    uint64_t since_us;
+    bool is_logged; /* the host's */
+};
+/* The one that came next after before, NULL for the oldest. NULL: there is no more. */
+struct shard_script *shard_next_script(struct shard *s, struct shard_script *before);
+void shard_kill_script(struct shard_script *script);
 
 /* For what the host reads from shard_keyspace() itself: the named rows of this read are brought
  * into memory, for 256 rows at a time. A turn follows when they have come. */

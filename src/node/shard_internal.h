@@ -365,6 +365,8 @@ void reads_close(struct shard *s);
 bool reads_run(struct shard *s); /* false: there were none */
 void reads_entry_applied(struct shard *s, struct batch *b); /* b->due may run again */
 void reads_entry_lost(struct shard *s, struct batch *b);    /* b->due waits in vain */
+/* A script from a worker; it runs before the reads that waited for it. Takes over record. */
+void reads_come_back(struct shard *s, struct bytes request, struct record *record);
 uint64_t reads_due_us(const struct shard *s);
 void reads_free_all(struct shard *s);
 
@@ -464,8 +466,11 @@ void cold_free_all(struct shard *s);
 /* --- long_reads.c ----------------------------------------------------------------------------- */
 
 uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot); /* exec.long_rows */
-/* Takes over read and record. */
-void long_reads_begin(struct shard *s, struct long_read *read, struct record *record);
+/* Takes over read and record. request: needed if it may come back. */
+void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
+                      const struct request *request);
+/* Those that are still at work end soon, with this error. */
+void long_reads_end_scripts(struct shard *s, const char *error);
 void long_reads_forgotten(struct shard *s, const struct record *record); /* of any request */
 void long_reads_free_all(struct shard *s);
 

@@ -17,8 +17,9 @@
 #define PAUSE_US_MAX 20000 /* at once: so long a pause may outlast the order to stop */
 #define RUN_AT_ONCE 32
 #define LONG_READERS 4 /* so that a KEYS of a minute does not hold up the GET of a large value */
+#define SCRIPT_RUNNERS 2 /* each may take script-memory-max */
 #define READERS 16     /* what a disk is fast with */
-#define THREADS (WORKERS - 3 + LONG_READERS + 2 * READERS)
+#define THREADS (WORKERS - 4 + LONG_READERS + SCRIPT_RUNNERS + 2 * READERS)
 
 static const struct {
     const char *name;
@@ -34,6 +35,7 @@ static const struct {
     [WORKER_REST] = {.name = "rest", .threads = 1},
     [WORKER_PURGE] = {.name = "purge", .threads = 1, .is_patient = true},
     [WORKER_LONG] = {.name = "long", .threads = LONG_READERS},
+    [WORKER_SCRIPT] = {.name = "script", .threads = SCRIPT_RUNNERS},
     [WORKER_READ] = {.name = "read", .threads = READERS, .is_patient = true},
     [WORKER_ENTRY] = {.name = "entry", .threads = READERS, .is_patient = true},
 };

@@ -3,7 +3,7 @@
  * The script stands in the middle of a turn of the shard, and asks for a look at the sockets from
  * time to time (server_poll_script). Behind busy-reply-threshold the others are answered -BUSY, but
  * for the few commands that may run then. The connection that waits for the script is left alone:
- * its reply is being made. */
+ * its reply is being made. One that runs in a worker keeps nobody waiting, and is killed alike. */
 
 #include "server/local.h"
 
@@ -72,6 +72,37 @@ void server_end_script(struct server *s)
     conns_resume(s);
 }
 
+static struct shard_script *next_in_worker(struct server *s, struct shard_script *before)
+{
+    return s->shard == NULL ? NULL : shard_next_script(s->shard, before);
+}
+
+static struct shard_script *oldest_in_worker(struct server *s, bool functions)
+{
+    struct shard_script *script = next_in_worker(s, NULL);
+    while (script != NULL && is_function(script->exec) != functions)
+        script = next_in_worker(s, script);
+    return script;
+}
+
+static int64_t ms_in_worker(const struct server *s, const struct shard_script *script)
+{
+    return (int64_t)((s->now_us - MIN(s->now_us, script->since_us)) / 1000);
+}
+
+void server_look_at_scripts(struct server *s)
+{
+    const int64_t threshold_ms = s->config.busy_reply_threshold;
+    for (struct shard_script *script = NULL; (script = next_in_worker(s, script)) != NULL;) {
+        const struct conn *caller = script->owner;
+        if (script->is_logged || threshold_ms <= 0 || ms_in_worker(s, script) < threshold_ms)
+            continue;
+        script->is_logged = true;
+        log_warn("script", "a script reads for long: other clients are served meanwhile",
+                 "client=%llu", (unsigned long long)caller->id);
+    }
+}
+
 /* --- commands --------------------------------------------------------------------------------- */
 
 #define TEXT_NOT_BUSY "NOTBUSY No scripts in execution right now."
@@ -89,9 +120,20 @@ const char *busy_text(const struct server *s)
                  "NOSAVE.";
 }
 
+static void tell_killed(struct exec *x, const struct conn *caller)
+{
+    log_warn("script", "a script is killed by a client", "client=%llu",
+             (unsigned long long)caller->id);
+    reply_ok(x);
+}
+
 static void kill_running(struct server *s, struct exec *x, bool functions)
 {
-    if (s->busy.script == NULL) {
+    struct shard_script *in_worker = oldest_in_worker(s, functions);
+    if (s->busy.script == NULL && in_worker != NULL) {
+        shard_kill_script(in_worker);
+        tell_killed(x, in_worker->owner);
+    } else if (s->busy.script == NULL) {
         reply_error(x, TEXT_NOT_BUSY);
     } else if (is_function(s->busy.script) != functions) {
         reply_error(x, busy_text(s));
@@ -99,9 +141,7 @@ static void kill_running(struct server *s, struct exec *x, bool functions)
         reply_error(x, TEXT_UNKILLABLE);
     } else {
         s->busy.kill = true;
-        log_warn("script", "a script is killed by a client", "client=%llu",
-                 (unsigned long long)s->busy.caller->id);
-        reply_ok(x);
+        tell_killed(x, s->busy.caller);
     }
 }
 
@@ -119,7 +159,8 @@ void function_kill(struct server *s, struct conn *c, struct exec *x)
 
 static void reply_running(struct server *s, struct exec *x)
 {
-    const struct exec *script = s->busy.script;
+    const struct shard_script *apart = s->busy.script == NULL ? oldest_in_worker(s, true) : NULL;
+    const struct exec *script = apart != NULL ? apart->exec : s->busy.script;
     if (script == NULL) {
         reply_null(x);
         return;
@@ -132,7 +173,8 @@ static void reply_running(struct server *s, struct exec *x)
     for (uint32_t i = 0; i < script->arg_count; i++)
         reply_bulk(x, script->args[i]);
     reply_bulk_string(x, "duration_ms");
-    reply_int64(x, (int64_t)(ticks_to_us(ticks_now() - s->script_begun) / 1000));
+    reply_int64(x, apart != NULL ? ms_in_worker(s, apart)
+                                 : (int64_t)(ticks_to_us(ticks_now() - s->script_begun) / 1000));
 }
 
 void function_stats(struct server *s, struct conn *c, struct exec *x)

@@ -101,6 +101,7 @@ static void host_reply_begin(void *context, struct reply_slot *shard, struct rep
     reply_set_limit(reply, conn_output_max(slot->conn), slot_unsent_beside(slot));
     *client = slot->conn;
     shard->is_urgent = is_urgent(slot);
+    shard->is_last = slot->next == NULL;
     slot->begun = ticks_now() - ticks_of_worker(shard->worker_us);
     slot->conn->server->script_begun = slot->begun;
     script_trail_forget(context, slot->conn);
@@ -332,6 +333,29 @@ static void host_script_ended(void *context)
     server_end_script(context);
 }
 
+static bool host_is_observed(void *context, const struct exec *x)
+{
+    const struct server *s = context;
+    const struct conn *c = x->client;
+    return c->tracker.is_on || s->hot_keys.is_on || !queue_is_empty(&s->monitors) ||
+           (s->settings->notify_keyspace_events & EVENT_KEY_MISS) != 0;
+}
+
+static void host_counted(void *context, const struct call_count *count)
+{
+    struct server *s = context;
+    const bool has_failed = count->error_code[0] != '\0';
+    s->stats.commands += count->calls;
+    if (has_failed)
+        stats_count_errors(&s->stats, count->error_code, count->calls + count->refusals);
+    if (count->command == NULL)
+        return;
+    struct command_info *info = commands_info_of(s->commands, count->command);
+    info->calls += count->calls;
+    info->failed += has_failed ? count->calls : 0;
+    info->rejected += count->refusals;
+}
+
 /* Inside EXEC: passwords among its arguments did not come along. */
 static void host_local(void *context, struct exec *x)
 {
@@ -403,6 +427,8 @@ const struct shard_host server_shard_host = {
              .ran = host_ran,
              .script_poll = host_script_poll,
              .script_ended = host_script_ended,
+             .is_observed = host_is_observed,
+             .counted = host_counted,
              .refused = host_refused,
              .denied = host_denied},
     .status = host_status,

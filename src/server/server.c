@@ -326,6 +326,7 @@ static void cron(struct server *s)
     stats_sample(&s->stats, s->now_us);
     listener_resume(s->listener);
     conns_cron(s);
+    server_look_at_scripts(s);
     const struct node_latencies took = node_take_latencies(s->node);
     server_note_latency(s, LATENCY_FSYNC, took.sync_us);
     server_note_latency(s, LATENCY_CONSENSUS_LOOP, took.turn_us);

@@ -267,6 +267,8 @@ extern const struct shard_host server_shard_host;
 bool server_poll_script(struct server *s, const struct exec *x, bool may_end);
 /* It has ended. */
 void server_end_script(struct server *s);
+/* From time to time: logs those that take long in a worker. */
+void server_look_at_scripts(struct server *s);
 
 /* The version of Redis whose data commands are all there at the cluster's feature level. Clients
  * choose their commands by it. */

@@ -134,7 +134,7 @@ const char *stats_script_code(const struct stats *s, const char *code)
     return is_known || s->error_code_count < ERROR_CODES_OF_SCRIPTS ? code : "OTHER";
 }
 
-void stats_count_errors(struct stats *s, const char *code, uint32_t count)
+void stats_count_errors(struct stats *s, const char *code, uint64_t count)
 {
     s->error_replies += count;
     const size_t i = find_code(s, code);

@@ -91,7 +91,7 @@ size_t commands_info_count(const struct commands_info *all);
 /* A call that took so long; track: into its histogram too. */
 void command_info_called(struct command_info *info, uint64_t ticks, bool track);
 
-void stats_count_errors(struct stats *s, const char *code, uint32_t count);
+void stats_count_errors(struct stats *s, const char *code, uint64_t count);
 /* What an error is counted as whose code a script has made up: "OTHER" beyond the first of them. */
 const char *stats_script_code(const struct stats *s, const char *code);
 /* One sample of the rates, by the cron. */

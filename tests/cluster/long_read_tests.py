@@ -25,12 +25,12 @@ READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 
          "SORT_RO zset BY nosort GET #"]
 
 
-def worker_ns(node: Node) -> int:
-    """How long the threads of long reads have run."""
+def worker_ns(node: Node, worker: str = "long") -> int:
+    """How long the threads of that name have run."""
     total = 0
     for task in glob.glob("/proc/%d/task/*" % node.process.pid):
         with open(task + "/comm") as name, open(task + "/schedstat") as times:
-            if name.read() == "long\n":
+            if name.read() == worker + "\n":
                 total += int(times.read().split()[0])
     return total
 

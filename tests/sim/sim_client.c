@@ -19,6 +19,7 @@
 #define WAIT_MAX_US 20000000
 
 #define BRIEF_MAX_MS 400
+#define SCRIPT_SEEDS 13 /* one of so many */
 
 /* What clients do how often. One for each seed. */
 static const uint32_t workloads[SIM_WORKLOADS][OP_KINDS] = {
@@ -53,8 +54,22 @@ static struct request exec_of(struct buf *parts, struct bytes *args, uint32_t co
     return (struct request){.kind = REQ_EXEC, .args = args, .arg_count = count};
 }
 
+/* The same command from a script that may go to a worker first, and come back. */
+static bool submit_in_script(struct sim_client *c, const struct request *r)
+{
+    const struct bytes source = BYTES("redis.call('KEYS', '?') return redis.call(unpack(ARGV))");
+    struct bytes words[16] = {BYTES("EVAL"), source, BYTES("0")};
+    CHECK(3 + r->arg_count <= ARRAY_COUNT(words));
+    memcpy(words + 3, r->args, r->arg_count * sizeof(*words));
+    const struct request script = command_of(words, 3 + r->arg_count);
+    return sim_submit(c->at, &c->call, &script, WAY_READ);
+}
+
 static bool submit(struct sim_client *c, const struct request *r, enum sim_way way)
 {
+    const bool is_plain = c->op == OP_GET || c->op == OP_INCR || c->op == OP_BRIEF_GET;
+    if (is_plain && c->sim->options.seed % SCRIPT_SEEDS == 1 && sim_random(c->sim, 4) == 0)
+        return submit_in_script(c, r);
     return sim_submit(c->at, &c->call, r, way);
 }
 

@@ -41,7 +41,7 @@ bool sim_submit(struct sim_node *n, struct sim_call *call, const struct request 
 {
     struct sim *s = n->sim;
     CHECK(!call->waiting);
-    call->slot = (struct reply_slot){.owner = call};
+    call->slot = (struct reply_slot){.owner = call, .is_last = true};
     call->start_us = s->now_us;
     call->waiting = true;
     buf_reset(&call->reply);

@@ -136,6 +136,18 @@ bool shard_is_fetching(const struct shard *s)
     return false;
 }
 
+struct shard_script *shard_next_script(struct shard *s, struct shard_script *before)
+{
+    (void)s;
+    (void)before;
+    return NULL;
+}
+
+void shard_kill_script(struct shard_script *script)
+{
+    CHECK(script == NULL); /* it has none */
+}
+
 bool shard_prepare(struct shard *s, const struct request *request, const struct write_source *by)
 {
     (void)s;
