@@ -126,6 +126,7 @@ static int run(struct server *s)
 {
     fill_standard_streams();
     panic_explain_aborts(abort_text);
+    panic_explain_faults();
     int result = 0, ready = -1;
     if (s->config.daemonize && (ready = detach(&result)) < 0)
         return result;

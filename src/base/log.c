@@ -56,7 +56,7 @@ static struct logger {
     uint64_t dropped; /* lines, since the last one written */
     atomic_bool open; /* the writer runs */
     bool closing;
-    int fd;
+    atomic_int fd; /* log_fd() takes no lock */
     char path[PATH_MAX]; /* "": stderr */
     atomic_bool is_renamed; /* the file: it is to be opened anew */
     atomic_bool has_syslog;
@@ -128,8 +128,7 @@ static void open_anew(void)
     char line[HEAD_SIZE_MAX];
     const int fd = open_file(logger.path);
     if (fd >= 0) {
-        close(logger.fd);
-        logger.fd = fd;
+        close(atomic_exchange(&logger.fd, fd));
         return;
     }
     const int why = errno;
@@ -327,6 +326,11 @@ void log_line(enum log_level level, const char *module, const char *event, const
 }
 
 /* A panic must end even if the writer hangs in a write to a dead disk: then lines are lost. */
+int log_fd(void)
+{
+    return logger.fd;
+}
+
 void log_drain(void)
 {
     struct timespec until;

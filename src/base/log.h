@@ -33,6 +33,8 @@ void log_line(enum log_level level, const char *module, const char *event, const
 
 /* Writes what is queued at once, from any thread; for panic(). */
 void log_drain(void);
+/* Of the log file, or stderr: for the last words of a signal handler. */
+int log_fd(void);
 
 #define log_at(level, ...)                  \
     do {                                    \

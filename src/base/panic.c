@@ -21,6 +21,7 @@
 
 #define FRAMES_MAX 64
 #define MESSAGE_MAX 1024
+#define LAST_WORDS_S 5 /* a pipe may be full, or a disk hang */
 
 static _Atomic(void (*)(void *context, const char *message)) panic_hook;
 static void *panic_context;
@@ -31,16 +32,30 @@ static _Thread_local struct {
     uint64_t number;
 } note;
 
-static void write_all(const char *text)
+static void write_to(int fd, const char *text)
 {
     size_t left = strlen(text);
     while (left > 0) {
-        const ssize_t written = write(STDERR_FILENO, text, left);
+        const ssize_t written = write(fd, text, left);
         if (written <= 0)
             return; /* nobody listens; what comes next is more urgent */
         text += written;
         left -= (size_t)written;
     }
+}
+
+/* A daemon has no stderr. */
+static void write_all(const char *text)
+{
+    write_to(STDERR_FILENO, text);
+    if (log_fd() != STDERR_FILENO)
+        write_to(log_fd(), text);
+}
+
+static void write_backtrace(int fd)
+{
+    void *frames[FRAMES_MAX];
+    backtrace_symbols_fd(frames, backtrace(frames, FRAMES_MAX), fd);
 }
 
 /* Set again, the hook may run again: tests and simulators live through several panics. */
@@ -81,11 +96,10 @@ void panic_at(const char *file, int line, const char *format, ...)
         va_end(args);
     }
     add_note(message, sizeof(message));
-    write_all("panic: ");
-    write_all(message);
-    write_all("\n");
-    void *frames[FRAMES_MAX];
-    backtrace_symbols_fd(frames, backtrace(frames, FRAMES_MAX), STDERR_FILENO);
+    write_to(STDERR_FILENO, "panic: ");
+    write_to(STDERR_FILENO, message);
+    write_to(STDERR_FILENO, "\n");
+    write_backtrace(STDERR_FILENO);
     log_line(LOG_ERROR, "panic", "the process stops", "%s", message);
     log_drain();
 
@@ -104,6 +118,7 @@ static void explain_abort(int number)
     (void)number;
     if (panicking)
         return;
+    alarm(LAST_WORDS_S);
     char message[128] = "";
     add_note(message, sizeof(message));
     write_all(abort_text); /* abort() goes on when this returns */
@@ -119,6 +134,39 @@ void panic_explain_aborts(const char *text)
     const struct sigaction action = {.sa_handler = explain_abort, .sa_flags = (int)SA_RESETHAND};
     if (sigaction(SIGABRT, &action, NULL) != 0)
         panic("sigaction failed");
+}
+
+static void explain_fault(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    alarm(LAST_WORDS_S);
+    char message[256];
+    if (info->si_code > 0)
+        snprintf(message, sizeof(message), "panic: signal %d at address %p", number, info->si_addr);
+    else
+        snprintf(message, sizeof(message), "panic: signal %d from pid %d", number, info->si_pid);
+    add_note(message, sizeof(message));
+    write_all(message);
+    write_all("\n");
+    write_backtrace(STDERR_FILENO);
+    if (log_fd() != STDERR_FILENO)
+        write_backtrace(log_fd());
+    raise(number); /* once this has returned, so a core dump shows the place */
+}
+
+void panic_explain_faults(void)
+{
+    static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL};
+    const struct sigaction action = {.sa_sigaction = explain_fault,
+                                     .sa_flags = (int)(SA_SIGINFO | SA_RESETHAND)};
+    void *frame;
+    backtrace(&frame, 1); /* its first call loads a library */
+    for (size_t i = 0; i < sizeof(faults) / sizeof(*faults); i++) {
+        struct sigaction old;
+        if (sigaction(faults[i], NULL, &old) != 0 ||
+            (old.sa_handler == SIG_DFL && sigaction(faults[i], &action, NULL) != 0))
+            panic("sigaction failed");
+    }
 }
 
 void *xmalloc(size_t size)

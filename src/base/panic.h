@@ -38,6 +38,9 @@ void panic_note(const char *what, uint64_t number);
 
 /* From now on an abort() that is not ours, as by an assertion in a library, is followed by text. */
 void panic_explain_aborts(const char *text);
+/* From now on SIGSEGV and its kin leave a line and a backtrace before they end the process, unless
+ * a sanitizer handles them or the stack is used up. */
+void panic_explain_faults(void);
 
 /* Memory that is always there: a failed allocation panics. size 0 gives a valid pointer. */
 void *xmalloc(size_t size) __attribute__((malloc, returns_nonnull));

@@ -24,6 +24,10 @@ static int try_start(pthread_t *thread, const char *name, void *(*run)(void *), 
         pthread_attr_setstacksize(&attributes, STACK_BYTES_MIN);
     sigset_t all, before;
     sigfillset(&all);
+    sigdelset(&all, SIGSEGV); /* blocked, these end the process without panic_explain_faults() */
+    sigdelset(&all, SIGBUS);
+    sigdelset(&all, SIGFPE);
+    sigdelset(&all, SIGILL);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     const int outcome = pthread_create(thread, &attributes, run, context);
     pthread_sigmask(SIG_SETMASK, &before, NULL);

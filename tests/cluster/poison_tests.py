@@ -1,7 +1,11 @@
 """poison_tests.py -- scripts that want 100 GB, or run for ever, and requests that make much of little: each ends
 with an error, all nodes live, and live through it again when they start anew from the log."""
+import ctypes
+import glob
 import os
 import re
+import resource
+import signal
 import subprocess
 import time
 
@@ -221,5 +225,23 @@ def an_entry_that_ends_every_node_is_skipped_by_order():
         assert code == 1 and "has applied" in text, text
 
 
-TESTS = [an_entry_that_ends_every_node_is_skipped_by_order, scripts_that_run_for_ever_or_want_100_gb_end_and_all_nodes_live,
+def a_fatal_signal_in_any_thread_leaves_a_report_in_the_log() -> None:
+    if is_sanitized():
+        raise Skipped("the sanitizer reports them")
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        for number, thread in ((signal.SIGSEGV, "avow-server"), (signal.SIGBUS, "flush")):
+            node.start()
+            cluster.wait_writable()
+            pid = node.process.pid
+            resource.prlimit(pid, resource.RLIMIT_CORE, (0, 0))
+            task = min(int(path.split("/")[4]) for path in glob.glob("/proc/%d/task/*/comm" % pid) if open(path).read() == thread + "\n")
+            assert ctypes.CDLL(None).tgkill(pid, task, int(number)) == 0
+            assert node.process.wait(30) == -number
+            with open(os.path.join(node.home, "avow.log")) as log:
+                assert re.search(r"panic: signal %d from pid %d\n.*avow-server\(" % (number, os.getpid()), log.read())
+
+
+TESTS = [a_fatal_signal_in_any_thread_leaves_a_report_in_the_log,
+         an_entry_that_ends_every_node_is_skipped_by_order, scripts_that_run_for_ever_or_want_100_gb_end_and_all_nodes_live,
          requests_that_make_much_of_little_end_and_all_nodes_live]
