@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* run(context) in a thread of that name (15 bytes at most). Signals do not come there: they are for
- * the thread that waits for them. Panics when there can be no more threads. */
+/* run(context) in a thread of that name (15 bytes at most). Signals, but for faults, do not come
+ * there: they are for the thread that waits for them. Panics when there can be no more threads. */
 void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context);
 /* One that nobody joins, and without which the process can go on: 0, or an errno. */
 int thread_start_detached(const char *name, void *(*run)(void *), void *context);
