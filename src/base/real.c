@@ -8,6 +8,7 @@
 #include "base/real.h"
 
 #include <float.h>
+#include <pthread.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,10 +21,33 @@
 #define EXPONENT_MIN (DBL_MIN_EXP - DBL_MANT_DIG + 1) /* of the smallest subnormal */
 #define EXPONENT_MAX DBL_MAX_EXP
 
+static pthread_key_t thread_end;
+
+static void free_caches(void *unused)
+{
+    (void)unused;
+    mpfr_free_cache2(MPFR_FREE_LOCAL_CACHE);
+}
+
+static void make_key(void)
+{
+    const int outcome = pthread_key_create(&thread_end, free_caches);
+    CHECK(outcome == 0);
+}
+
+/* MPFR keeps constants and spare integers for each thread. */
+static void note_thread(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, make_key);
+    pthread_setspecific(thread_end, &thread_end);
+}
+
 /* rounded: what the function that gave y returned. */
 static double to_double(mpfr_ptr y, int rounded)
 {
     const mpfr_exp_t min = mpfr_get_emin(), max = mpfr_get_emax();
+    note_thread();
     mpfr_set_emin(EXPONENT_MIN);
     mpfr_set_emax(EXPONENT_MAX);
     rounded = mpfr_check_range(y, rounded, MPFR_RNDN);
@@ -116,6 +140,7 @@ static bool parse_long(const char *text, mpfr_ptr value)
     if (!is_syntax(text))
         return false;
     const bool is_hex = strpbrk(text, "xX") != NULL;
+    note_thread();
     mpfr_strtofr(value, text, &end, is_hex ? 16 : 10, MPFR_RNDN);
     return end != text && *end == '\0' &&
            (!mpfr_regular_p(value) || (mpfr_get_exp(value) >= LONG_EXPONENT_MIN &&
