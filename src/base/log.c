@@ -325,12 +325,12 @@ void log_line(enum log_level level, const char *module, const char *event, const
         log_drain();
 }
 
-/* A panic must end even if the writer hangs in a write to a dead disk: then lines are lost. */
 int log_fd(void)
 {
     return logger.fd;
 }
 
+/* A panic must end even if the writer hangs in a write to a dead disk: then lines are lost. */
 void log_drain(void)
 {
     struct timespec until;
