@@ -122,7 +122,6 @@ void conns_reap(struct server *s)
         buf_clear(&c->in);
         intake_note(c);
         outlet_release(c);
-        buf_clear(&c->pushes);
         buf_clear(&c->postponed);
         buf_clear(&c->watching);
         buf_clear(&c->settings);
@@ -170,14 +169,8 @@ void conn_make_ready(struct conn *c)
 
 void conn_push(struct conn *c, struct bytes bytes)
 {
-    const struct slot *replying = c->server->replying;
     if (c->state == CONN_CLOSED)
         return;
-    /* Some are left there by a read that was begun, and waits for an entry. */
-    if ((replying != NULL && replying->conn == c) || c->pushes.size > 0) {
-        buf_append_bytes(&c->pushes, bytes);
-        return;
-    }
     slots_add_push(c, bytes);
     conn_note_output(c);
 }

@@ -62,6 +62,7 @@ struct slot {
     struct command_info *info;
     struct pending *pending; /* what a local command waits for; NULL = nothing */
     struct buf reply;        /* while not at the head */
+    struct buf pushes;       /* that follow its reply */
     struct buf words;        /* of the request, shortened: for the slow log */
     uint64_t begun;          /* ticks */
     size_t request_bytes;
@@ -69,7 +70,7 @@ struct slot {
     size_t reply_from;       /* where its reply begins in slot_out() */
     uint8_t kind, flight, protocol;
     bool is_done, is_silent;
-    bool is_late;            /* slot_make_late(); reply has the pushes that follow it */
+    bool is_late;            /* slot_make_late() */
     bool is_postponed;       /* it runs when it is the first (postponed.h) */
     bool caching;            /* CLIENT CACHING was said just before it */
 };
@@ -103,7 +104,8 @@ struct conn {
     char address[64], local_address[64];
 
     struct buf in, out;
-    struct buf pushes; /* made while one of its replies was: they follow it */
+    struct slot *replying; /* was begun and is not complete; NULL: none */
+    struct slot *pushed;   /* the last one that has pushes; NULL: none */
     struct buf postponed; /* the requests of such slots, encoded, oldest first */
     struct resp_reader reader;
     size_t missing; /* bytes of in without which there is no point in parsing */
@@ -231,8 +233,11 @@ void slot_block(struct slot *slot);
 void slot_make_late(struct slot *slot);
 /* Bytes that its connection has not sent, outside of slot_out(). */
 size_t slot_unsent_beside(const struct slot *slot);
-/* A push goes behind all replies that were made, and an invalidation behind those that are late. */
+/* A push goes behind all earlier pushes; and behind the reply that is being made, or else behind
+ * all that were made, an invalidation also behind those that are late. */
 void slots_add_push(struct conn *c, struct bytes bytes);
+/* No reply of c is being made. One that was begun may wait for long: pushes pass it. */
+void slots_release_pushes(struct conn *c);
 /* The reply is there: it, and those behind it that waited, go on to out. */
 void slot_complete(struct slot *slot);
 /* Drops all its slots: what is in flight gets no reply. */

@@ -19,7 +19,7 @@
 
 void conn_note_output(struct conn *c)
 {
-    if (c->has_output || c->out.size == 0)
+    if (c->has_output || (c->out.size == 0 && c->pushed == NULL))
         return;
     c->has_output = true;
     queue_push_back(&c->server->outgoing, &c->out_node);
@@ -86,6 +86,7 @@ static void conn_send(struct conn *c)
         if (c->state == CONN_CLOSED)
             return;
     }
+    slots_release_pushes(c);
     if (!write_output(c)) {
         conn_lose(c);
         return;

@@ -30,11 +30,9 @@ static void begin_busy(struct server *s, const struct exec *x, bool may_end)
              may_end ? "yes" : "no");
 }
 
-/* Their replies use what the server has only once, and the caller's is half made. */
 static void serve_others(struct server *s)
 {
-    struct slot *replying = s->replying;
-    const struct buf discard = s->discard;
+    const struct buf discard = s->discard; /* may have half of the caller's reply */
     buf_init(&s->discard);
     loop_wait(s->loop, 0);
     listener_turn(s->listener); /* who wants to end it may have to connect first */
@@ -43,7 +41,6 @@ static void serve_others(struct server *s)
     conns_reap(s);
     buf_clear(&s->discard);
     s->discard = discard;
-    s->replying = replying;
 }
 
 bool server_poll_script(struct server *s, const struct exec *x, bool may_end)

@@ -47,6 +47,13 @@ struct slot *slot_push(struct conn *c, struct command_info *info)
     return slot;
 }
 
+static void drop_pushes(struct slot *slot)
+{
+    buf_clear(&slot->pushes);
+    if (slot->conn->pushed == slot)
+        slot->conn->pushed = NULL;
+}
+
 static void slot_release(struct slot *slot)
 {
     struct server *s = slot->conn->server;
@@ -54,6 +61,10 @@ static void slot_release(struct slot *slot)
     CHECK(slot->pending == NULL);
     slot->conn->parked_bytes -= slot->parked_bytes;
     slot->parked_bytes = 0;
+    if (slot->conn->replying == slot)
+        slot->conn->replying = NULL;
+    if (slot->pushes.size > 0)
+        drop_pushes(slot);
     slot->conn = NULL;
     if (slot->reply.capacity > SLOT_MEMORY_KEPT)
         buf_clear(&slot->reply);
@@ -108,48 +119,60 @@ size_t slot_unsent_beside(const struct slot *slot)
 static void count_parked(struct slot *slot)
 {
     struct conn *c = slot->conn;
-    c->parked_bytes = c->parked_bytes - slot->parked_bytes + slot->reply.size;
-    slot->parked_bytes = slot->reply.size;
+    const size_t size = slot->reply.size + slot->pushes.size;
+    c->parked_bytes = c->parked_bytes - slot->parked_bytes + size;
+    slot->parked_bytes = size;
     if (c->parked_bytes > CONN_READ_SIZE)
         outlet_note(c, 0);
 }
 
+static bool holds_pushes_back(const struct conn *c, const struct slot *slot)
+{
+    return slot->is_done || (slot->is_late && c->tracker.is_on);
+}
+
+/* NULL: it follows none. */
+static struct slot *slot_before_push(const struct conn *c)
+{
+    if (c->replying != NULL && (c->pushed == NULL || c->pushed == c->replying))
+        return c->replying;
+    struct slot *slot = c->last;
+    while (slot != NULL && slot != c->pushed && slot != c->replying && !holds_pushes_back(c, slot))
+        slot = slot->prev;
+    return slot;
+}
+
 void slots_add_push(struct conn *c, struct bytes bytes)
 {
-    struct slot *slot = c->last;
-    while (slot != NULL && !slot->is_done && !(slot->is_late && c->tracker.is_on))
-        slot = slot->prev;
-    buf_append_bytes(slot == NULL ? &c->out : &slot->reply, bytes);
-    if (slot != NULL)
-        count_parked(slot);
+    struct slot *slot = slot_before_push(c);
+    buf_append_bytes(slot == NULL ? &c->out : &slot->pushes, bytes);
+    if (slot == NULL || bytes.size == 0)
+        return;
+    c->pushed = slot;
+    count_parked(slot);
+}
+
+void slots_release_pushes(struct conn *c)
+{
+    c->replying = NULL;
+    if (c->pushed == NULL || holds_pushes_back(c, c->first))
+        return;
+    buf_append_bytes(&c->out, buf_bytes(&c->first->pushes));
+    drop_pushes(c->first);
+    count_parked(c->first);
 }
 
 void slot_begin(struct slot *slot)
 {
-    if (slot->is_late)
-        buf_take(&slot->conn->pushes, &slot->reply);
-    slot->conn->server->replying = slot;
+    slot->conn->replying = slot;
     slot->reply_from = slot_out(slot)->size;
-}
-
-/* What was pushed while its reply was made. */
-static void take_pushes(struct slot *slot)
-{
-    struct conn *c = slot->conn;
-    if (c->server->replying == slot)
-        c->server->replying = NULL;
-    if (c->pushes.size == 0)
-        return;
-    buf_append_bytes(c->first == slot ? &c->out : &slot->reply, buf_bytes(&c->pushes));
-    buf_clear(&c->pushes);
 }
 
 void slot_make_late(struct slot *slot)
 {
     struct conn *c = slot->conn;
     slot->is_late = true;
-    take_pushes(slot);
-    conn_note_output(c);
+    c->replying = NULL;
     if (slot->flight == FLIGHT_WRITE) {
         slot->flight = FLIGHT_READ;
         c->writes_in_flight--;
@@ -166,7 +189,7 @@ void slot_block(struct slot *slot)
     CHECK(slot == c->first); /* all before it are answered, none behind it is taken */
     CHECK(slot == c->last);
     c->blocked = slot;
-    take_pushes(slot); /* nothing was said yet, and it may be long until something is */
+    slots_release_pushes(c);
     conn_watch_end(c, true);
     conn_make_ready(c); /* to be read again, see read_ahead() */
 }
@@ -184,7 +207,8 @@ void slot_complete(struct slot *slot)
     struct conn *c = slot->conn;
     CHECK(!slot->is_done);
     slot->is_done = true;
-    take_pushes(slot);
+    if (c->replying == slot)
+        c->replying = NULL;
     if (slot != c->first)
         count_parked(slot);
     if (slot == c->blocked)
@@ -196,12 +220,12 @@ void slot_complete(struct slot *slot)
     slot->flight = FLIGHT_NONE;
     while (c->first != NULL && (c->first->is_done || c->first->is_postponed)) {
         struct slot *head = c->first;
-        if (head->is_postponed) {
+        if (head->is_postponed)
             postponed_run(head);
-            take_pushes(head);
-        }
         if (head->reply.size > 0)
             buf_append_bytes(&c->out, buf_bytes(&head->reply));
+        if (head->pushes.size > 0)
+            buf_append_bytes(&c->out, buf_bytes(&head->pushes));
         slot_unlink(head);
         slot_release(head);
     }
@@ -229,8 +253,6 @@ void slots_forget(struct conn *c)
 {
     struct server *s = c->server;
     unblock(c);
-    if (s->replying != NULL && s->replying->conn == c)
-        s->replying = NULL;
     if (s->hold_count > 0 && s->holds[0].slot->conn == c)
         s->hold_count = 0;
     for (struct slot *slot = c->first, *next; slot != NULL; slot = next) {

@@ -279,7 +279,7 @@ static void host_begins(void *context, const struct exec *x)
     struct server *s = context;
     if (s->hot_keys.is_on)
         hot_keys_note(&s->hot_keys, x);
-    tracking_begins(context, x);
+    tracking_begins(x);
     events_begins(context, x);
 }
 

@@ -138,7 +138,6 @@ struct server {
     struct hold holds[HOLDS_MAX];
     size_t hold_count;
 
-    struct slot *replying;       /* a reply is being made in it; NULL: none */
     struct pubsub pubsub;
     struct http_book http_book;
     struct tracking tracking;

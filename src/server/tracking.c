@@ -284,14 +284,14 @@ void tracking_dispatched(struct conn *c, const char *name)
         c->tracker.caching = false;
 }
 
-void tracking_begins(struct server *s, const struct exec *x)
+void tracking_begins(const struct exec *x)
 {
     const struct conn *c = x->client;
     const struct tracker *t = &c->tracker;
     if (!t->is_on || t->is_bcast || !(x->command->flags & CMD_READ) ||
         strcmp(x->command->group, "scripting") == 0)
         return;
-    const bool given = s->replying != NULL && s->replying->conn == c && s->replying->caching;
+    const bool given = c->replying != NULL && c->replying->caching;
     if ((t->is_optin && !given) || (t->is_optout && given))
         return;
     /* A script that reads is taken to have read all keys it declares, as in Redis 7.0, and those

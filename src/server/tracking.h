@@ -61,7 +61,7 @@ void tracking_off(struct conn *c);
 /* A request of c was taken: CLIENT CACHING was for it, unless it is queued or of CLIENT itself. */
 void tracking_dispatched(struct conn *c, const char *name);
 /* A command of x->client is about to run. */
-void tracking_begins(struct server *s, const struct exec *x);
+void tracking_begins(const struct exec *x);
 void tracking_read(struct conn *c, const struct bytes *key); /* exec_host.tracks */
 void tracking_changed(struct server *s, const struct exec *x, const struct key_change *change);
 void tracking_flushed(struct server *s);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "conn_world.h"
+#include "server/route.h"
 
 /* What has come to a client so far, in the middle of a turn. */
 static const char *sent(int client)
@@ -133,12 +134,64 @@ static void each_monitor_gets_a_line_once_until_it_leaves(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void begin_reply(struct world *w, size_t call, struct reply *reply)
+{
+    void *client;
+    *reply = (struct reply){0};
+    server_shard_host.reply_begin(w->server, fake.calls[call].slot, reply, &client);
+}
+
+static void a_push_that_a_reply_causes_follows_earlier_ones(void **state)
+{
+    struct world *w = *state;
+    struct reply reply;
+    send_text(w, "GET a\r\nECHO e\r\n");
+    conn_push(w->conn, BYTES("+first\r\n"));
+    begin_reply(w, 0, &reply);
+    conn_push(w->conn, BYTES("+second\r\n"));
+    fake_answer(w->server, 0, "+a\r\n");
+    assert_string_equal(received(w), "+a\r\n$1\r\ne\r\n+first\r\n+second\r\n");
+    assert_int_equal(w->conn->parked_bytes, 0);
+}
+
+/* As CLIENT UNBLOCK does in a transaction. */
+static void no_push_gets_into_a_reply_while_another_client_is_answered(void **state)
+{
+    struct world *w = *state;
+    struct reply reply;
+    int other;
+    connect_one(w->server, &other);
+    send_text(w, "GET a\r\n");
+    ask(w, other, "GET b\r\n");
+    begin_reply(w, 0, &reply);
+    buf_append_string(reply.out, "*1\r\n");
+    fake_answer(w->server, 1, "+b\r\n");
+    conn_push(w->conn, BYTES("+push\r\n"));
+    fake_answer(w->server, 0, "+a\r\n");
+    assert_string_equal(received(w), "*1\r\n+a\r\n+push\r\n");
+    close(other);
+}
+
+static void pushes_pass_a_reply_that_was_begun_and_waits(void **state)
+{
+    struct world *w = *state;
+    struct reply reply;
+    send_text(w, "GET a\r\n");
+    begin_reply(w, 0, &reply);
+    conn_push(w->conn, BYTES("+push\r\n"));
+    assert_string_equal(received(w), "+push\r\n");
+    assert_int_equal(w->conn->parked_bytes, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_write_is_answered_before_the_others_are),
         TEST(a_pipeline_is_answered_by_one_send),
         TEST(each_monitor_gets_a_line_once_until_it_leaves),
+        TEST(a_push_that_a_reply_causes_follows_earlier_ones),
+        TEST(no_push_gets_into_a_reply_while_another_client_is_answered),
+        TEST(pushes_pass_a_reply_that_was_begun_and_waits),
         TEST(what_is_older_leaves_first),
         TEST(the_memory_of_a_large_reply_is_freed_by_a_worker),
         TEST(reads_and_a_node_alone_wait_for_the_end_of_the_turn),

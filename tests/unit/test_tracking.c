@@ -168,13 +168,13 @@ static void caching_is_of_the_next_command_alone(void **state)
     send_text(w, "CLIENT CACHING YES\r\nGET k\r\nGET k2\r\n");
     received(w);
     assert_int_equal(fake.count, 2);
-    w->server->replying = fake.calls[1].slot == NULL ? NULL : w->conn->last;
+    w->conn->replying = fake.calls[1].slot == NULL ? NULL : w->conn->last;
     run_read(w, w->conn);
     assert_int_equal(w->server->tracking.keys.count, 0);
-    w->server->replying = w->conn->first;
+    w->conn->replying = w->conn->first;
     run_read(w, w->conn);
     assert_int_equal(w->server->tracking.keys.count, 1);
-    w->server->replying = NULL;
+    w->conn->replying = NULL;
     run_read(w, w->conn);
     assert_int_equal(w->server->tracking.items, 1);
 }
