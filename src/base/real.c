@@ -191,6 +191,7 @@ bool real_fold_add(struct real_fold *f, struct bytes text)
 
 bool real_fold_print(const struct real_fold *f, char text[static REAL_TEXT_SIZE])
 {
+    note_thread();
     if (f->has_any)
         mpfr_snprintf(text, REAL_TEXT_SIZE, "%.17Rg", f->value);
     return f->has_any;

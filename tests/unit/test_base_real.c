@@ -7,6 +7,7 @@
 
 #include <float.h>
 #include <math.h>
+#include <pthread.h>
 #include <string.h>
 
 #include "base/real.h"
@@ -89,12 +90,48 @@ static void special_values_are_those_of_c(void **state)
     assert_true(isnan(real_sin(NAN)));
 }
 
+static void *take_sine(void *result)
+{
+    *(double *)result = real_sin(1e22);
+    return NULL;
+}
+
+static void *print_sum(void *text)
+{
+    struct real_fold *sum = real_fold_new(REAL_SUM);
+    real_fold_add(sum, BYTES("9000000000000000000"));
+    real_fold_add(sum, BYTES("9000000000000000000"));
+    real_fold_print(sum, text);
+    real_fold_free(sum);
+    return NULL;
+}
+
+static void in_thread(void *(*run)(void *), void *result)
+{
+    pthread_t thread;
+    assert_int_equal(pthread_create(&thread, NULL, run, result), 0);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+}
+
+/* LeakSanitizer sees what they leave behind. */
+static void threads_compute_alike_and_leave_nothing(void **state)
+{
+    (void)state;
+    double sine;
+    char text[REAL_TEXT_SIZE];
+    in_thread(take_sine, &sine);
+    check_same(sine, real_sin(1e22));
+    in_thread(print_sum, text);
+    assert_string_equal(text, "1.8e+19");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(results_are_correctly_rounded),
         cmocka_unit_test(results_keep_to_the_range_of_doubles),
         cmocka_unit_test(special_values_are_those_of_c),
+        cmocka_unit_test(threads_compute_alike_and_leave_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
