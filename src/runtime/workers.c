@@ -1,8 +1,12 @@
-/* workers.c -- threads for each worker, each with a mailbox of jobs; a mailbox of completed jobs
- * per client. */
+/* workers.c -- a pool of threads for each worker; a mailbox of completed jobs per client.
+ *
+ * A job goes to the first idle thread of its pool, else to the one that is free next. It is never
+ * promised to a busy one, whose job may take minutes. */
 
 #include "runtime/workers.h"
 
+#include <errno.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <time.h>
@@ -12,7 +16,7 @@
 #include "base/thread.h"
 #include "runtime/urgent.h"
 
-#define JOBS_MAX 65536  /* waiting for one worker: of each client one at most (RAFT LOG) */
+#define JOBS_MAX 65536  /* waiting, for each thread: of each client one at most (RAFT LOG) */
 #define FULL_WAIT_NS 200000
 #define PAUSE_US_MAX 20000 /* at once: so long a pause may outlast the order to stop */
 #define RUN_AT_ONCE 32
@@ -47,16 +51,24 @@ struct order {
 
 struct worker_thread {
     pthread_t id;
-    atomic_uint jobs; /* given and not yet run */
-    struct mailbox *orders;
-    enum worker worker;
+    struct pool *pool;
     int nicer;
+    bool is_idle;       /* under the pool's mutex; who clears it sets order, and posts given */
+    struct order order;
+    sem_t given;
+};
+
+struct pool {
+    pthread_mutex_t mutex;
+    struct mailbox *waiting; /* struct order; empty while a thread is idle */
+    struct worker_thread *threads;
+    enum worker worker;
     void (*after_job)(enum worker worker);
 };
 
 struct workers {
     struct worker_thread threads[THREADS];
-    struct worker_thread *first[WORKERS]; /* of each worker's threads */
+    struct pool pools[WORKERS];
     atomic_bool stopped;
 };
 
@@ -73,23 +85,74 @@ static void complete(struct workers_client *c, struct job *job)
     }
 }
 
+static void give(struct pool *p, struct order order)
+{
+    struct worker_thread *t = p->threads, *const end = t + kinds[p->worker].threads;
+    pthread_mutex_lock(&p->mutex);
+    while (t < end && !t->is_idle)
+        t++;
+    if (t < end)
+        t->is_idle = false;
+    else if (!mailbox_leave(p->waiting, &order))
+        panic("too many jobs wait for the worker \"%s\"", kinds[p->worker].name);
+    pthread_mutex_unlock(&p->mutex);
+    if (t == end)
+        return;
+    t->order = order;
+    const int outcome = sem_post(&t->given);
+    CHECK(outcome == 0);
+}
+
+/* false: none waits, and t is idle. */
+static bool take_waiting(struct worker_thread *t, struct order *order)
+{
+    pthread_mutex_lock(&t->pool->mutex);
+    const bool has_one = mailbox_receive(t->pool->waiting, order, 1) == 1;
+    t->is_idle = !has_one;
+    pthread_mutex_unlock(&t->pool->mutex);
+    return has_one;
+}
+
+static struct order await_order(struct worker_thread *t)
+{
+    while (sem_wait(&t->given) != 0)
+        CHECK(errno == EINTR);
+    return t->order;
+}
+
 static void *run(void *context)
 {
     struct worker_thread *t = context;
-    if (kinds[t->worker].is_patient)
+    const struct pool *p = t->pool;
+    if (kinds[p->worker].is_patient)
         patient_thread(t->nicer);
-    for (;;) {
-        struct order order;
-        if (mailbox_receive(t->orders, &order, 1) == 0) {
-            mailbox_wait(t->orders);
-            continue;
-        }
-        if (order.job == NULL)
-            return NULL;
-        order.job->work(order.job);
-        atomic_fetch_sub(&t->jobs, 1);
-        complete(order.client, order.job);
-        t->after_job(t->worker);
+    for (struct order order = await_order(t); order.job != NULL;) {
+        const struct order ran = order;
+        ran.job->work(ran.job);
+        /* Idle before the loop hears of it: its next job comes to this thread again. */
+        const bool has_next = take_waiting(t, &order);
+        complete(ran.client, ran.job);
+        p->after_job(p->worker);
+        if (!has_next)
+            order = await_order(t);
+    }
+    return NULL;
+}
+
+static void pool_start(struct pool *p)
+{
+    const int count = kinds[p->worker].threads;
+    const int outcome = pthread_mutex_init(&p->mutex, NULL);
+    CHECK(outcome == 0);
+    p->waiting = mailbox_new_blocking(sizeof(struct order), (size_t)count * (JOBS_MAX + 1));
+    for (int i = 0; i < count; i++) {
+        struct worker_thread *t = &p->threads[i];
+        *t = (struct worker_thread){.pool = p, .is_idle = true};
+        if (p->worker == WORKER_READ)
+            t->nicer = i < FIRST_READERS ? FIRST_READ_NICE : READ_NICE;
+        if (sem_init(&t->given, 0, 0) != 0)
+            panic("sem_init: %s", strerror(errno));
+        thread_start(&t->id, kinds[p->worker].name, run, t);
     }
 }
 
@@ -98,15 +161,10 @@ struct workers *workers_start(void (*after_job)(enum worker worker))
     struct workers *w = xcalloc(1, sizeof(*w));
     struct worker_thread *t = w->threads;
     for (enum worker worker = 0; worker < WORKERS; worker++) {
-        w->first[worker] = t;
-        for (int i = 0; i < kinds[worker].threads; i++, t++) {
-            t->worker = worker;
-            if (worker == WORKER_READ)
-                t->nicer = i < FIRST_READERS ? FIRST_READ_NICE : READ_NICE;
-            t->after_job = after_job;
-            t->orders = mailbox_new_blocking(sizeof(struct order), JOBS_MAX + 1);
-            thread_start(&t->id, kinds[worker].name, run, t);
-        }
+        w->pools[worker] = (struct pool){.threads = t, .worker = worker, .after_job = after_job};
+        t += kinds[worker].threads;
+        CHECK(t <= w->threads + THREADS);
+        pool_start(&w->pools[worker]);
     }
     CHECK(t == w->threads + THREADS);
     return w;
@@ -116,11 +174,8 @@ void workers_stop(struct workers *w)
 {
     CHECK(!w->stopped);
     atomic_store(&w->stopped, true);
-    for (int i = 0; i < THREADS; i++) {
-        const struct order end = {0};
-        const bool sent = mailbox_send(w->threads[i].orders, &end);
-        CHECK(sent);
-    }
+    for (int i = 0; i < THREADS; i++)
+        give(w->threads[i].pool, (struct order){0});
     for (int i = 0; i < THREADS; i++) {
         const int outcome = pthread_join(w->threads[i].id, NULL);
         CHECK(outcome == 0);
@@ -133,7 +188,11 @@ void workers_free(struct workers *w)
         return;
     CHECK(w->stopped);
     for (int i = 0; i < THREADS; i++)
-        mailbox_free(w->threads[i].orders);
+        sem_destroy(&w->threads[i].given);
+    for (enum worker worker = 0; worker < WORKERS; worker++) {
+        mailbox_free(w->pools[worker].waiting);
+        pthread_mutex_destroy(&w->pools[worker].mutex);
+    }
     free(w);
 }
 
@@ -142,7 +201,7 @@ struct workers_client *workers_client_new(struct workers *w)
     struct workers_client *c = xcalloc(1, sizeof(*c));
     c->workers = w;
     /* Room for all that can be under way: stopping must not wait for a loop that has ended. */
-    c->completed = mailbox_new(sizeof(struct job *), THREADS * (JOBS_MAX + 1));
+    c->completed = mailbox_new(sizeof(struct job *), THREADS * (JOBS_MAX + 2));
     return c;
 }
 
@@ -154,28 +213,12 @@ void workers_client_free(struct workers_client *c)
     free(c);
 }
 
-/* Of the threads that a worker has, the first with the least to do. */
-static struct worker_thread *thread_of(struct workers *w, enum worker worker)
-{
-    struct worker_thread *const first = w->first[worker], *best = first;
-    for (int i = 1; i < kinds[worker].threads && best->jobs > 0; i++)
-        if (first[i].jobs < best->jobs)
-            best = &first[i];
-    return best;
-}
-
 static void submit(void *context, enum worker worker, struct job *job)
 {
     struct workers_client *c = context;
     CHECK(!c->workers->stopped);
     CHECK(job != NULL);
-    const struct order order = {job, c};
-    struct worker_thread *t = thread_of(c->workers, worker);
-    if (mailbox_count(t->orders) >= JOBS_MAX)
-        panic("more than %d jobs wait for a worker", JOBS_MAX);
-    atomic_fetch_add(&t->jobs, 1);
-    const bool sent = mailbox_send(t->orders, &order);
-    CHECK(sent);
+    give(&c->workers->pools[worker], (struct order){job, c});
 }
 
 static bool rest(void *context, uint64_t us)

@@ -105,6 +105,7 @@ struct patient {
     struct job job;
     struct workers_port port;
     uint64_t pauses;
+    int done_count;
 };
 
 static void wait_for_ever(struct job *job)
@@ -148,6 +149,38 @@ static void a_read_does_not_wait_for_another_that_takes_long(void **state)
             p.port.submit(p.port.context, worker, &read.job);
             run_until_done(client, &next_done, i + 1);
         }
+        workers_stop(w);
+        workers_client_free(client);
+        workers_free(w);
+    }
+}
+
+static void take_a_while(struct job *job)
+{
+    struct patient *p = container_of(job, struct patient, job);
+    p->port.pause(p->port.context, 1000);
+}
+
+static void count_done(struct job *job)
+{
+    container_of(job, struct patient, job)->done_count++;
+}
+
+static void no_job_lines_up_behind_one_that_takes_long(void **state)
+{
+    (void)state;
+    for (enum worker worker = WORKER_LONG; worker < WORKERS; worker++) {
+        struct workers *w = workers_start(count_ended);
+        struct workers_client *client = workers_client_new(w);
+        const struct workers_port port = workers_client_port(client);
+        struct patient endless = {.job = {wait_for_ever, done}, .port = port}, jobs[JOBS];
+        port.submit(port.context, worker, &endless.job);
+        for (int i = 0; i < JOBS; i++) {
+            jobs[i] = (struct patient){.job = {take_a_while, count_done}, .port = port};
+            port.submit(port.context, worker, &jobs[i].job);
+        }
+        for (int i = 0; i < JOBS; i++)
+            run_until_done(client, &jobs[i].done_count, 1);
         workers_stop(w);
         workers_client_free(client);
         workers_free(w);
@@ -233,6 +266,7 @@ int main(void)
         cmocka_unit_test(each_worker_runs_its_jobs_in_order_and_wakes_the_client),
         cmocka_unit_test(stopping_runs_what_is_queued_and_lets_it_be_completed),
         cmocka_unit_test(a_read_does_not_wait_for_another_that_takes_long),
+        cmocka_unit_test(no_job_lines_up_behind_one_that_takes_long),
         cmocka_unit_test(an_entry_does_not_wait_while_all_readers_are_busy),
         cmocka_unit_test(the_first_reads_give_way_less_than_further_ones),
         cmocka_unit_test(the_end_of_each_job_is_told),
