@@ -33,6 +33,7 @@ struct part {
 struct long_read {
     struct part *parts[PARTS_MAX];
     uint32_t count;
+    uint64_t work;
     struct long_task *task;
     bool is_transaction;
     struct buf frame; /* what the transaction has replied in the data loop */
@@ -61,7 +62,7 @@ static bool is_long(const struct exec *x, uint64_t work)
            (x->long_read == NULL || x->long_read->count < PARTS_MAX);
 }
 
-static bool add_part(struct exec *x, struct view *view)
+static bool add_part(struct exec *x, uint64_t work, struct view *view)
 {
     if (view == NULL)
         return false;
@@ -71,6 +72,7 @@ static bool add_part(struct exec *x, struct view *view)
     struct part *p = xcalloc(1, sizeof(*p));
     p->read = x->long_read;
     p->read->parts[p->read->count++] = p;
+    p->read->work += work;
     p->view = view;
     p->run = whole->command->run;
     p->settings = *x->settings;
@@ -102,9 +104,9 @@ bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
     if (x->rehearsal != NULL)
         return x->is_taken = true;
     if (x->in_script)
-        return add_part(x, view_open_state(x->keyspace));
+        return add_part(x, work, view_open_state(x->keyspace));
     const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
-    return add_part(x, view_of_keys(x, DIRTY_ROWS + (is_in_memory ? rows : work) / 2));
+    return add_part(x, work, view_of_keys(x, DIRTY_ROWS + (is_in_memory ? rows : work) / 2));
 }
 
 bool long_read_takes_lookups(struct exec *x, uint64_t rows, uint64_t bytes)
@@ -149,8 +151,9 @@ bool long_read_takes_unnamed(struct exec *x, uint64_t count)
     if (x->is_taken || x->rehearsal != NULL || !is_long(x, work) ||
         cache_has_all(keyspace_cache(x->keyspace)))
         return x->is_taken;
-    return add_part(x, x->in_script ? view_open_state(x->keyspace)
-                                    : view_open_all(x->keyspace, x->db, DIRTY_ROWS + work));
+    return add_part(x, work,
+                    x->in_script ? view_open_state(x->keyspace)
+                                 : view_open_all(x->keyspace, x->db, DIRTY_ROWS + work));
 }
 
 void long_read_set_run(struct exec *x, void (*run)(struct exec *x))
@@ -174,6 +177,11 @@ void long_read_set_task(struct long_read *r, struct long_task *task)
 struct long_task *long_read_task(const struct long_read *r)
 {
     return r->task;
+}
+
+uint64_t long_read_work(const struct long_read *r)
+{
+    return r->work;
 }
 
 const struct exec *long_read_first(const struct long_read *r)

@@ -51,6 +51,8 @@ struct long_task {
 };
 void long_read_set_task(struct long_read *r, struct long_task *task);
 struct long_task *long_read_task(const struct long_read *r); /* NULL: it is no script */
+/* The estimate by which it was taken, in rows; bytes count as in LONG_READ_BYTES. */
+uint64_t long_read_work(const struct long_read *r);
 /* Only its command and arguments may be looked at. */
 const struct exec *long_read_first(const struct long_read *r);
 

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #define LONG_READS_MAX 64 /* each holds a view; further ones run in the data loop */
+#define HUGE_TIMES 16     /* the least work of a long read */
 
 struct long_job {
     struct queue_node node; /* of shard.long_reads */
@@ -93,11 +94,24 @@ static void done(struct job *job)
     s->purging = true; /* a grave may have waited for its view */
 }
 
+static uint64_t rows_min(const struct shard *s)
+{
+    return s->o.long_read_rows > 0 ? s->o.long_read_rows : LONG_READ_ROWS;
+}
+
+/* However many clients run KEYS, the GET of a large value finds a thread. */
+static enum worker worker_of(const struct shard *s, const struct long_read *read)
+{
+    if (long_read_task(read) != NULL)
+        return WORKER_SCRIPT;
+    return long_read_work(read) < HUGE_TIMES * rows_min(s) ? WORKER_LONG : WORKER_HUGE;
+}
+
 uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot)
 {
     if (slot->is_urgent || s->long_count == LONG_READS_MAX || s->install.step != INSTALL_NONE)
         return 0;
-    return s->o.long_read_rows > 0 ? s->o.long_read_rows : LONG_READ_ROWS;
+    return rows_min(s);
 }
 
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
@@ -114,8 +128,7 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     j->shard = s;
     j->read = read;
     j->later = cold_hold(s, record->slot->owner);
-    const bool is_script = long_read_task(read) != NULL;
-    if (is_script) {
+    if (long_read_task(read) != NULL) {
         request_encode(&j->request, request);
         j->script = (struct shard_script){
             .exec = long_read_first(read), .owner = record->slot->owner, .since_us = now_us(j)};
@@ -123,7 +136,7 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     record_move(&j->record, record);
     queue_push_back(&s->long_reads, &j->node);
     s->long_count++;
-    s->o.workers.submit(s->o.workers.context, is_script ? WORKER_SCRIPT : WORKER_LONG, &j->job);
+    s->o.workers.submit(s->o.workers.context, worker_of(s, read), &j->job);
 }
 
 struct shard_script *shard_next_script(struct shard *s, struct shard_script *before)

@@ -122,9 +122,11 @@ enum worker {
     WORKER_ARCHIVE, /* which may hang for hours */
     WORKER_LOOK, /* short, and waits for nobody: how much room the disk has */
     WORKER_REST, /* when a node has nothing else to do */
+    WORKER_SAVE, /* writes an RDB file, for minutes */
     WORKER_PURGE, /* reads the rows of what was deleted; nobody waits for it */
     WORKER_LONG, /* reads of very many rows; several of its jobs at once, in no order */
-    WORKER_SCRIPT, /* scripts that do so, and may never end; the same */
+    WORKER_HUGE, /* those of them that may take seconds or minutes; the same */
+    WORKER_SCRIPT, /* scripts that read much, and may never end; the same */
     WORKER_READ, /* single rows for a read, and other work of milliseconds; the same */
     WORKER_ENTRY, /* single rows for an entry, which all clients wait for; the same */
     WORKERS

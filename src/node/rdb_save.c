@@ -166,7 +166,7 @@ static void job_ended(struct job *job)
 static void submit(struct consensus *c, enum rdb_save_step step, void (*work)(struct job *))
 {
     struct rdb_save *r = &c->rdb_save;
-    const enum worker worker = step == RDB_SAVE_WRITE ? WORKER_REST : WORKER_SNAPSHOT;
+    const enum worker worker = step == RDB_SAVE_WRITE ? WORKER_SAVE : WORKER_SNAPSHOT;
     CHECK(!r->job_runs);
     r->step = step;
     r->job = (struct job){work, job_ended};

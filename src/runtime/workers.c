@@ -20,10 +20,10 @@
 #define FULL_WAIT_NS 200000
 #define PAUSE_US_MAX 20000 /* at once: so long a pause may outlast the order to stop */
 #define RUN_AT_ONCE 32
-#define LONG_READERS 4 /* so that a KEYS of a minute does not hold up the GET of a large value */
+#define LONG_READERS 4 /* and as many for huge reads */
 #define SCRIPT_RUNNERS 2 /* each may take script-memory-max */
 #define READERS 16     /* what a disk is fast with */
-#define THREADS (WORKERS - 4 + LONG_READERS + SCRIPT_RUNNERS + 2 * READERS)
+#define THREADS (WORKERS - 5 + 2 * LONG_READERS + SCRIPT_RUNNERS + 2 * READERS)
 
 static const struct {
     const char *name;
@@ -37,8 +37,10 @@ static const struct {
     [WORKER_ARCHIVE] = {.name = "archive", .threads = 1},
     [WORKER_LOOK] = {.name = "look", .threads = 1},
     [WORKER_REST] = {.name = "rest", .threads = 1},
+    [WORKER_SAVE] = {.name = "save", .threads = 1},
     [WORKER_PURGE] = {.name = "purge", .threads = 1, .is_patient = true},
     [WORKER_LONG] = {.name = "long", .threads = LONG_READERS},
+    [WORKER_HUGE] = {.name = "huge", .threads = LONG_READERS},
     [WORKER_SCRIPT] = {.name = "script", .threads = SCRIPT_RUNNERS},
     [WORKER_READ] = {.name = "read", .threads = READERS, .is_patient = true},
     [WORKER_ENTRY] = {.name = "entry", .threads = READERS, .is_patient = true},

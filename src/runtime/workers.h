@@ -1,8 +1,5 @@
-/* workers.h -- the threads for slow work: flush (sorts and ingests rows), snapshot (checkpoints,
- * the log's space), old-log (entries that memory lacks), backup, archive, look (free space), rest
- * (what waits until a node has nothing else to do), purge (reads what was deleted). Each runs its
- * jobs one after the other, but for long (long reads), read and entry (rows of the state, for reads
- * and for apply), which have several threads. done() runs in the loop that submitted.
+/* workers.h -- the threads for slow work; enum worker in node/ports.h says which does what.
+ * done() runs in the loop that submitted.
  *
  *   one struct workers, their threads; one struct workers_client for each loop:
  *

@@ -1,10 +1,12 @@
 """long_read_tests.py -- reads of very many rows, which run beside the data loop (src/command/long_read.h)."""
 import glob
+import select
 import socket
 import time
 from typing import Any
 
 from avow import Client, Cluster, Node, encode, patience
+from snapshot_tests import wait_for
 
 COUNT = 20000
 FILL = """for i = tonumber(ARGV[1]), ARGV[2] do
@@ -25,12 +27,12 @@ READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 
          "SORT_RO zset BY nosort GET #"]
 
 
-def worker_ns(node: Node, worker: str = "long") -> int:
-    """How long the threads of that name have run."""
+def worker_ns(node: Node, workers: tuple[str, ...] = ("long", "huge")) -> int:
+    """How long the threads of those names have run."""
     total = 0
     for task in glob.glob("/proc/%d/task/*" % node.process.pid):
         with open(task + "/comm") as name, open(task + "/schedstat") as times:
-            if name.read() == worker + "\n":
+            if name.read().strip() in workers:
                 total += int(times.read().split()[0])
     return total
 
@@ -170,6 +172,23 @@ def a_walk_that_nobody_waits_for_ends() -> None:
         cluster.check_logs()
 
 
+def large_values_are_read_beside_any_number_of_walks() -> None:
+    """The pattern takes millions of steps for each of the long keys."""
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node, whole = cluster.nodes[0], [b"%d" % i for i in range(COUNT)]
+        node.call("EVAL", "for i = 1, ARGV[1] do redis.call('SET', ARGV[2] .. i, i) end", 0, COUNT, "a" * 4000)
+        node.call("RPUSH", "list", *whole)
+        node.call("SAVE")
+        walkers = [Client(node.address) for _ in range(6)]
+        for client in walkers:
+            client.send("KEYS", "*" + "a" * 2000 + "b")
+        wait_for("no worker has begun", lambda: worker_ns(node) > 100_000_000)
+        assert node.call("LRANGE", "list", 0, -1) == whole
+        assert not select.select([client.socket for client in walkers], [], [], 0)[0], "a walk has ended"
+        assert node.terminate() == 0, node.log_tail()
+
+
 def a_reply_that_took_long_to_make_can_be_read() -> None:
     """Above 256 MiB of unsent replies a client has 5 s to take some."""
     with Cluster(1, namespaces=False) as cluster:
@@ -206,6 +225,7 @@ def a_worker_lists_the_keys_of_a_large_slot() -> None:
         assert client.call("EXEC") == [names]
 
 
-TESTS = [a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients,
+TESTS = [large_values_are_read_beside_any_number_of_walks,
+         a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients,
          long_reads_leave_the_loop_between_writes_in_transactions_and_with_tracking,
          a_walk_that_nobody_waits_for_ends, a_reply_that_took_long_to_make_can_be_read, a_worker_lists_the_keys_of_a_large_slot]

@@ -49,9 +49,9 @@ def until(condition: Callable[[], object]) -> None:
 
 def start(node: Node, client: Client, *words: object) -> Client:
     """Until a worker has begun."""
-    before = worker_ns(node, "script")
+    before = worker_ns(node, ("script",))
     client.send(*words)
-    until(lambda: worker_ns(node, "script") > before + 200_000)
+    until(lambda: worker_ns(node, ("script",)) > before + 200_000)
     return client
 
 

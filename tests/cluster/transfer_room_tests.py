@@ -2,6 +2,7 @@
 import glob
 import os
 import random
+import time
 
 from avow import Client, Cluster, ReplyError
 from disk_tests import SmallDisk, needs_mounts
@@ -72,5 +73,20 @@ def the_file_of_a_killed_save_goes_at_the_next_start() -> None:
         assert glob.glob(file + "*") == [file]
 
 
+def the_log_gives_space_back_during_a_long_save() -> None:
+    """The writes find the node at rest, when it does that in another thread."""
+    with Cluster(1, namespaces=False, options=OPTIONS) as cluster:
+        node = cluster.nodes[0]
+        disk = BadDisk(node)
+        cluster.form()
+        disk.set(HANG, SYNC, "dump.rdb.part")
+        node.call("BGSAVE")
+        time.sleep(6)
+        for _ in range(80):
+            node.call("SET", "noise", os.urandom(1 << 20))
+        wait_for("old entries stay", lambda: int(node.info("raft")["raft_log_disk_bytes"]) < 30 << 20, 20)
+        assert node.info("persistence")["rdb_bgsave_in_progress"] == "1"
+
+
 TESTS = [a_snapshot_is_given_up_when_the_disk_fills, a_backup_is_given_up_when_the_disk_fills,
-         the_file_of_a_killed_save_goes_at_the_next_start]
+         the_file_of_a_killed_save_goes_at_the_next_start, the_log_gives_space_back_during_a_long_save]
