@@ -24,6 +24,7 @@
 #define READS_PER_TURN 4096
 #define READ_BUDGET_US 5000
 #define CLOCK_EVERY 8 /* reads between two looks at the clock: each may copy megabytes */
+#define CLOCK_WORK 256 /* or so much was read from the store (cache_store_work()) */
 #define RETRY_US 10000                /* after a refusal */
 #define ASK_AGAIN_US ((uint64_t)1000000) /* after silence */
 #define ENOUGH_READS 64               /* to share a round: the next waits for no more */
@@ -286,11 +287,13 @@ enum run_mode { RUN_READY, RUN_AGAIN, RUN_STALE };
 struct budget {
     uint32_t reads;
     uint64_t end_us;
+    uint64_t look_work; /* cache_store_work() at which the clock is looked at */
 };
 
-static struct budget budget_from(uint64_t now_us)
+static struct budget budget_from(const struct shard *s, uint64_t now_us)
 {
-    return (struct budget){.reads = READS_PER_TURN, .end_us = now_us + READ_BUDGET_US};
+    return (struct budget){.reads = READS_PER_TURN, .end_us = now_us + READ_BUDGET_US,
+                           .look_work = cache_store_work(s->cache) + CLOCK_WORK};
 }
 
 static bool spend(struct shard *s, struct budget *budget)
@@ -298,7 +301,9 @@ static bool spend(struct shard *s, struct budget *budget)
     if (budget->reads == 0)
         return false;
     budget->reads--;
-    if (budget->reads % CLOCK_EVERY == 0) {
+    const uint64_t work = cache_store_work(s->cache);
+    if (budget->reads % CLOCK_EVERY == 0 || work >= budget->look_work) {
+        budget->look_work = work + CLOCK_WORK;
         if (s->o.clock.boot_us(s->o.clock.context) >= budget->end_us)
             budget->reads = 0;
     }
@@ -472,7 +477,7 @@ static bool run_queue(struct shard *s, struct queue *q, enum run_mode mode, stru
 
 bool reads_run(struct shard *s)
 {
-    struct budget budget = budget_from(s->now_us);
+    struct budget budget = budget_from(s, s->now_us);
     if (s->read_stale != NULL) {
         if (!run_batch(s, s->read_stale, RUN_STALE, &budget))
             return true;
@@ -483,7 +488,7 @@ bool reads_run(struct shard *s)
         return true;
     const bool is_spent = !run_cold(s, &budget);
     if (is_spent) /* the other connections have their turn all the same */
-        budget = budget_from(s->o.clock.boot_us(s->o.clock.context));
+        budget = budget_from(s, s->o.clock.boot_us(s->o.clock.context));
     run_queue(s, &s->read_ready, RUN_READY, &budget);
     return is_spent || budget.reads < READS_PER_TURN;
 }
