@@ -44,7 +44,8 @@ static void unlink_keys(struct exec *x)
 static void exists(struct exec *x)
 {
     int64_t count = 0;
-    for (uint32_t i = 1; i < x->arg_count; i++) {
+    struct lookups keys = lookups_of_keys(x, x->arg_count - 1);
+    for (uint32_t i = 1; i < x->arg_count && lookups_go_on(x, &keys); i++) {
         struct object o;
         count += object_open(x->keyspace, x->db, x->args[i], &o);
         object_close(&o);
@@ -55,7 +56,10 @@ static void exists(struct exec *x)
 /* TOUCH key ... */
 static void touch(struct exec *x)
 {
+    const uint64_t long_rows = x->long_rows;
+    x->long_rows = 0; /* a worker notes no uses */
     exists(x);
+    x->long_rows = long_rows;
 }
 
 /* TYPE key */

@@ -4,6 +4,7 @@
 
 #include "command/decimal.h"
 #include "command/elements.h"
+#include "command/long_read.h"
 #include "command/patch.h"
 #include "command/settings.h"
 #include "command/table.h"
@@ -179,8 +180,9 @@ static void hmget(struct exec *x)
     struct object hash;
     if (!open_key(x, 1, TYPE_HASH, &hash))
         return;
+    struct lookups fields = lookups_of_elements(x, x->arg_count - 2);
     reply_array(x, x->arg_count - 2);
-    for (uint32_t i = 2; i < x->arg_count; i++)
+    for (uint32_t i = 2; i < x->arg_count && lookups_go_on(x, &fields); i++)
         hash_reply_field(x, &hash, x->args[i]);
     object_close(&hash);
 }

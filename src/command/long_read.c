@@ -16,6 +16,8 @@
  * of all, the read is one of memory, and hardly takes longer than the copy. */
 #define DIRTY_ROWS 1024
 #define LOOKUP_ROWS 16 /* of a walk take as long as one look-up in the store */
+#define MISSES_MAX 32  /* look-ups in the store, after which a worker may do all of them */
+#define KEYS_KEPT 4096 /* whose rows a worker keeps in memory */
 #define PARTS_MAX 16   /* each holds a view; further ones run in the data loop */
 
 /* One command. */
@@ -154,6 +156,34 @@ bool long_read_takes_unnamed(struct exec *x, uint64_t count)
     return add_part(x, work,
                     x->in_script ? view_open_state(x->keyspace)
                                  : view_open_all(x->keyspace, x->db, DIRTY_ROWS + work));
+}
+
+struct lookups lookups_of_elements(const struct exec *x, uint64_t count)
+{
+    const uint64_t misses = cache_misses(keyspace_cache(x->keyspace)) + MISSES_MAX;
+    return (struct lookups){.left = count, .misses = x->rehearsal == NULL ? misses : UINT64_MAX};
+}
+
+struct lookups lookups_of_keys(const struct exec *x, uint64_t count)
+{
+    struct lookups l = lookups_of_elements(x, count);
+    l.of_keys = true;
+    return l;
+}
+
+bool lookups_go_on(struct exec *x, struct lookups *l)
+{
+    struct cache *cache = keyspace_cache(x->keyspace);
+    if (cache_misses(cache) >= l->misses) {
+        l->misses = UINT64_MAX;
+        if (l->of_keys)
+            long_read_takes_unnamed(x, l->left);
+        else
+            long_read_takes_lookups(x, LOOKUP_ROWS * l->left, 0);
+    }
+    if (l->left-- % KEYS_KEPT == 0 && l->of_keys && x->is_in_worker)
+        cache_turn(cache); /* it is the worker's own */
+    return !x->is_taken && long_read_goes_on(x);
 }
 
 void long_read_set_run(struct exec *x, void (*run)(struct exec *x))

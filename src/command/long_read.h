@@ -39,6 +39,18 @@ static inline bool long_read_takes_rest(struct exec *x, const struct object *o, 
     return (count & (count - 1)) == 0 && long_read_takes_part(x, o, 2 * count);
 }
 
+/* Look-ups of many keys, or of many elements of the command's one key. They begin in the data
+ * loop, whose cache mostly has them; a worker takes over if it lacks some and many are left. */
+struct lookups {
+    uint64_t left;
+    uint64_t misses; /* cache_misses() from which on a worker is asked; UINT64_MAX: no more */
+    bool of_keys;
+};
+struct lookups lookups_of_keys(const struct exec *x, uint64_t count);
+struct lookups lookups_of_elements(const struct exec *x, uint64_t count);
+/* Before each; of keys: while none is open. false: the command may end with any reply. */
+bool lookups_go_on(struct exec *x, struct lookups *l);
+
 /* After it was taken, for a command that the host answers: what the worker runs in its place. */
 void long_read_set_run(struct exec *x, void (*run)(struct exec *x));
 

@@ -5,6 +5,7 @@
 #include "base/panic.h"
 #include "command/distinct.h"
 #include "command/elements.h"
+#include "command/long_read.h"
 #include "command/patch.h"
 #include "command/room.h"
 #include "command/settings.h"
@@ -129,8 +130,9 @@ static void smismember(struct exec *x)
     struct object set;
     if (!open_key(x, 1, TYPE_SET, &set))
         return;
+    struct lookups members = lookups_of_elements(x, x->arg_count - 2);
     reply_array(x, x->arg_count - 2);
-    for (uint32_t i = 2; i < x->arg_count; i++)
+    for (uint32_t i = 2; i < x->arg_count && lookups_go_on(x, &members); i++)
         reply_int64(x, has_member(&set, x->args[i]));
     object_close(&set);
 }

@@ -19,9 +19,6 @@
 #include "command/table.h"
 #include "command/zset.h"
 
-#define MISSES_MAX 32     /* look-ups in the store, after which a worker may do all of them */
-#define LOOKUPS_KEPT 4096 /* whose rows a worker keeps in memory */
-
 struct element {
     struct bytes value; /* memory of the request */
     double score;
@@ -38,8 +35,7 @@ struct sorting {
     struct element *at;
     uint64_t count;     /* of the elements loaded, */
     uint64_t from, to;  /* of which these are the result */
-    uint64_t lookups;   /* of keys by patterns, that are still to come */
-    uint64_t misses;    /* cache_misses() from which on a worker is asked; UINT64_MAX: it was */
+    struct lookups lookups; /* of keys by patterns */
 };
 
 /* --- arguments -------------------------------------------------------------------------------- */
@@ -224,19 +220,6 @@ static bool weighs_by_keys(const struct sorting *s)
     return s->by > 0 && !s->unsorted;
 }
 
-/* Before each look-up. false: what it would find is of no matter. */
-static bool goes_on(struct exec *x, struct sorting *s)
-{
-    struct cache *cache = keyspace_cache(x->keyspace);
-    if (cache_misses(cache) >= s->misses) {
-        s->misses = UINT64_MAX;
-        long_read_takes_unnamed(x, s->lookups);
-    }
-    if (s->lookups-- % LOOKUPS_KEPT == 0 && x->is_in_worker)
-        cache_turn(cache); /* no key is open, and the cache is its own */
-    return !x->is_taken && rehearsal_goes_on(x) && long_read_goes_on(x);
-}
-
 /* What pattern means of value: itself, a string, or a field of a hash. False: there is no such
  * thing. *found: memory of the request. */
 static bool look_up(struct exec *x, struct sorting *s, struct bytes pattern, struct bytes value,
@@ -245,7 +228,7 @@ static bool look_up(struct exec *x, struct sorting *s, struct bytes pattern, str
     *found = value;
     if (searched_size(pattern) == 1 && *bytes_data(pattern) == '#')
         return true;
-    if (!has_star(pattern) || !goes_on(x, s))
+    if (!has_star(pattern) || !lookups_go_on(x, &s->lookups) || !rehearsal_goes_on(x))
         return false;
     const uint8_t *text = pattern.data;
     const size_t star = (size_t)((const uint8_t *)memchr(text, '*', pattern.size) - text);
@@ -443,8 +426,8 @@ static void sort_key(struct exec *x, bool may_store)
     object_close(&o);
     if (is_taken)
         return;
-    s.lookups = (weighs_by_keys(&s) ? s.count : 0) + (s.to - s.from) * gets_with_star(x, &s);
-    s.misses = cache_misses(keyspace_cache(x->keyspace)) + MISSES_MAX;
+    const uint64_t gets = (s.to - s.from) * gets_with_star(x, &s);
+    s.lookups = lookups_of_keys(x, (weighs_by_keys(&s) ? s.count : 0) + gets);
     if (!s.unsorted && !sort_elements(x, &s))
         return;
     if (s.store > 0 && x->rehearsal == NULL)

@@ -205,8 +205,9 @@ static void getex(struct exec *x)
 /* MGET key ...; null for what is no string */
 static void mget(struct exec *x)
 {
+    struct lookups keys = lookups_of_keys(x, x->arg_count - 1);
     reply_array(x, x->arg_count - 1);
-    for (uint32_t i = 1; i < x->arg_count && !room_is_over(x); i++) {
+    for (uint32_t i = 1; i < x->arg_count && !room_is_over(x) && lookups_go_on(x, &keys); i++) {
         struct object o;
         object_open(x->keyspace, x->db, x->args[i], &o);
         if (o.type == TYPE_STRING)

@@ -9,6 +9,7 @@
 #include "base/panic.h"
 #include "command/block.h"
 #include "command/elements.h"
+#include "command/long_read.h"
 #include "command/patch.h"
 #include "command/pop.h"
 #include "command/settings.h"
@@ -313,8 +314,9 @@ static void zmscore(struct exec *x)
     struct object zset;
     if (!open_key(x, 1, TYPE_ZSET, &zset))
         return;
+    struct lookups members = lookups_of_elements(x, x->arg_count - 2);
     reply_array(x, x->arg_count - 2);
-    for (uint32_t i = 2; i < x->arg_count; i++)
+    for (uint32_t i = 2; i < x->arg_count && lookups_go_on(x, &members); i++)
         reply_score(x, &zset, x->args[i]);
     object_close(&zset);
 }

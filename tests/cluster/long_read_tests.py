@@ -189,6 +189,29 @@ def large_values_are_read_beside_any_number_of_walks() -> None:
         assert node.terminate() == 0, node.log_tail()
 
 
+def very_many_cold_keys_or_elements_are_looked_up_by_a_worker() -> None:
+    """The readers fetch the first 39,000 or so."""
+    with Cluster(1, namespaces=False, options=["--cache-size", "4mb"]) as cluster:
+        cluster.form()
+        node, numbers = cluster.nodes[0], range(44000)
+        client = Client(node.address)
+        client.call("DEBUG", "POPULATE", len(numbers) - 9, "key", 200)
+        client.call("HSET", "hash", *(word for number in numbers[9:] for word in (number, -number)))
+        client.call("SADD", "set", *("m%d" % number for number in numbers if number % 100))
+        client.call("ZADD", "zset", *(word for number in numbers[9:] for word in (number, "m%d" % number)))
+        client.call("SET", "new", 1)
+        for command, prefix in (("MGET", "key:"), ("EXISTS", "key:"), ("HMGET hash", ""), ("SMISMEMBER set", "m"), ("ZMSCORE zset", "m")):
+            read = " ".join([command, *(prefix + str(number) for number in numbers)])
+            want = send_at_once(client, "MULTI, %s, DEL none, EXEC" % read)[-1][0]
+            for text, replies in ((read, [want]), ("MULTI, %s, GET new, EXEC" % read, [b"OK", b"QUEUED", b"QUEUED", [want, b"1"]])):
+                node.call("DEBUG", "RELOAD")
+                before = worker_ns(node)
+                assert send_at_once(client, text) == replies, text[:30]
+                assert worker_ns(node) > before, text[:30]
+            assert send_at_once(client, "DEL none, %s, DEL none" % read) == [0, want, 0], command
+        cluster.check_logs()
+
+
 def a_reply_that_took_long_to_make_can_be_read() -> None:
     """Above 256 MiB of unsent replies a client has 5 s to take some."""
     with Cluster(1, namespaces=False) as cluster:
@@ -225,7 +248,7 @@ def a_worker_lists_the_keys_of_a_large_slot() -> None:
         assert client.call("EXEC") == [names]
 
 
-TESTS = [large_values_are_read_beside_any_number_of_walks,
+TESTS = [large_values_are_read_beside_any_number_of_walks, very_many_cold_keys_or_elements_are_looked_up_by_a_worker,
          a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients,
          long_reads_leave_the_loop_between_writes_in_transactions_and_with_tracking,
          a_walk_that_nobody_waits_for_ends, a_reply_that_took_long_to_make_can_be_read, a_worker_lists_the_keys_of_a_large_slot]

@@ -366,10 +366,12 @@ static void reads_leave_room_for_the_rows_of_an_entry(void **state)
         assert_true(shard_read(w.shard, &many, &r[i].slot, false));
     }
     turns(&w);
-    assert_int_equal(w.fetch_count, 16384);
+    const uint32_t beyond = CLIENTS - 16384 / KEYS; /* they are long reads */
+    assert_int_equal(w.shard->long_count, beyond);
+    assert_int_equal(w.fetch_count, 16384 + beyond);
     sw_write(&w, NULL, "INCR a");
     turns(&w);
-    assert_int_equal(w.fetch_count, 16384 + 1);
+    assert_int_equal(w.fetch_count, 16384 + beyond + 1);
     end(&w, r, CLIENTS);
 }
 
