@@ -49,7 +49,7 @@ static void submit(struct consensus *c, void (*work)(struct job *))
 {
     struct archive *a = &c->archive;
     CHECK(!a->job_runs);
-    a->job = (struct job){work, job_ended};
+    a->job = (struct job){.work = work, .done = job_ended};
     a->job_runs = true;
     a->job_done = false;
     a->taken_bytes = c->compaction.log_bytes;

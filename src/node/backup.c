@@ -182,7 +182,7 @@ static void submit(struct consensus *c, enum backup_step step, void (*work)(stru
     struct backup *b = &c->backup;
     CHECK(!b->job_runs);
     b->step = step;
-    b->job = (struct job){work, job_ended};
+    b->job = (struct job){.work = work, .done = job_ended};
     b->job_runs = true;
     b->job_done = false;
     /* The store makes one checkpoint at a time. */

@@ -295,7 +295,7 @@ void compact_reclaim(struct consensus *c)
         return;
     k->reclaiming = true;
     k->thoroughly = k->is_resting;
-    k->reclaim = (struct job){reclaim_work, reclaim_ended};
+    k->reclaim = (struct job){.work = reclaim_work, .done = reclaim_ended};
     const enum worker worker = k->thoroughly ? WORKER_REST : WORKER_SNAPSHOT;
     c->o.workers.submit(c->o.workers.context, worker, &k->reclaim);
 }

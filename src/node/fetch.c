@@ -158,6 +158,7 @@ void fetch_submit(struct shard *s, struct awaited awaited, struct job *job)
     if (awaited.reads == NULL)
         s->fetches.early_writes = EARLY_WRITES;
     const enum worker worker = is_for_entry(awaited) ? WORKER_ENTRY : WORKER_READ;
+    job->place = awaited.rows == NULL ? 0 : *awaited.rows;
     s->o.workers.submit(s->o.workers.context, worker, job);
 }
 

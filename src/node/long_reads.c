@@ -124,7 +124,7 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     if (s->o.host->is_late != NULL)
         s->o.host->is_late(s->o.context, record->slot);
     struct long_job *j = xcalloc(1, sizeof(*j));
-    j->job = (struct job){work, done};
+    j->job = (struct job){.work = work, .done = done};
     j->shard = s;
     j->read = read;
     j->later = cold_hold(s, record->slot->owner);

@@ -172,7 +172,7 @@ struct fetch *fetch_start(struct consensus *c, raft_node peer, const struct log_
     f->peer = peer;
     f->log = c->o.log;
     f->range = *range;
-    f->job = (struct job){fetch_work, fetch_done};
+    f->job = (struct job){.work = fetch_work, .done = fetch_done};
     queue_push_back(&c->fetches, &f->node);
     c->o.workers.submit(c->o.workers.context, WORKER_LOG, &f->job);
     return f;

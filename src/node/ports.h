@@ -138,6 +138,9 @@ enum worker {
 struct job {
     void (*work)(struct job *job);
     void (*done)(struct job *job);
+    /* For WORKER_READ: so many jobs for the same client are under way. Those of a client with few
+     * do not wait for all those of one with many. */
+    uint32_t place;
 };
 
 struct workers_port {

@@ -65,7 +65,7 @@ static void survey_if_needed(struct shard *s)
     p->is_surveying = true;
     p->survey_us = s->now_us;
     p->kv = state_store_kv(s->o.store);
-    p->job = (struct job){survey_work, survey_done};
+    p->job = (struct job){.work = survey_work, .done = survey_done};
     s->o.workers.submit(s->o.workers.context, WORKER_PURGE, &p->job);
 }
 

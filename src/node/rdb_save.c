@@ -169,7 +169,7 @@ static void submit(struct consensus *c, enum rdb_save_step step, void (*work)(st
     const enum worker worker = step == RDB_SAVE_WRITE ? WORKER_SAVE : WORKER_SNAPSHOT;
     CHECK(!r->job_runs);
     r->step = step;
-    r->job = (struct job){work, job_ended};
+    r->job = (struct job){.work = work, .done = job_ended};
     r->job_runs = true;
     r->job_done = false;
     c->o.workers.submit(c->o.workers.context, worker, &r->job);

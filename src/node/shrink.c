@@ -183,7 +183,7 @@ void shrink_turn(struct shard *s)
     const uint64_t live_bytes = MAX(k->live_bytes, s->flush.cut != NULL ? s->flush.live_bytes : 0);
     k->is_looking = true;
     k->look = (struct shrink_look){
-        .job = {look_work, look_done},
+        .job = {.work = look_work, .done = look_done},
         .kv = state_store_kv(s->o.store),
         .live_bytes = live_bytes,
         .free_before = k->short_bytes,

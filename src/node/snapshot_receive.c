@@ -165,7 +165,7 @@ static void submit(struct consensus *c, void (*work)(struct job *))
 {
     struct snapshot_receive *r = &c->receive;
     CHECK(!r->job_runs);
-    r->job = (struct job){work, job_ended};
+    r->job = (struct job){.work = work, .done = job_ended};
     r->job_runs = true;
     r->job_done = false;
     c->o.workers.submit(c->o.workers.context, WORKER_SNAPSHOT, &r->job);

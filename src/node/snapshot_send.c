@@ -79,7 +79,7 @@ static void submit(struct consensus *c, void (*work)(struct job *))
 {
     struct snapshot_send *s = &c->send;
     CHECK(!s->job_runs);
-    s->job = (struct job){work, job_ended};
+    s->job = (struct job){.work = work, .done = job_ended};
     s->job_runs = true;
     s->job_done = false;
     c->o.workers.submit(c->o.workers.context, WORKER_SNAPSHOT, &s->job);

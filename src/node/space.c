@@ -191,7 +191,7 @@ static void done(struct job *job)
 void space_open(struct consensus *c)
 {
     struct space *space = &c->space;
-    space->job = (struct job){work, done};
+    space->job = (struct job){.work = work, .done = done};
     space->disk = c->o.disk;
     space->dir = c->o.dir;
     space->log = c->o.log;

@@ -1,7 +1,8 @@
 /* workers.c -- a pool of threads for each worker; a mailbox of completed jobs per client.
  *
  * A job goes to the first idle thread of its pool, else to the one that is free next. It is never
- * promised to a busy one, whose job may take minutes. */
+ * promised to a busy one, whose job may take minutes. The jobs of WORKER_READ wait in lanes, by
+ * their place, and the lanes take turns. */
 
 #include "runtime/workers.h"
 
@@ -16,13 +17,15 @@
 #include "base/thread.h"
 #include "runtime/urgent.h"
 
-#define JOBS_MAX 65536  /* waiting, for each thread: of each client one at most (RAFT LOG) */
+#define JOBS_MAX 65536  /* in a lane: of each client one at most (RAFT LOG), or node/fetch.c's */
 #define FULL_WAIT_NS 200000
 #define PAUSE_US_MAX 20000 /* at once: so long a pause may outlast the order to stop */
 #define RUN_AT_ONCE 32
 #define LONG_READERS 4 /* and as many for huge reads */
 #define SCRIPT_RUNNERS 2 /* each may take script-memory-max */
 #define READERS 16     /* what a disk is fast with */
+#define LANES 4
+#define LANE_TIMES 8 /* the first lane has so many places, each further one so many times more */
 #define THREADS (WORKERS - 5 + 2 * LONG_READERS + SCRIPT_RUNNERS + 2 * READERS)
 
 static const struct {
@@ -47,7 +50,7 @@ static const struct {
 };
 
 struct order {
-    struct job *job; /* NULL = end */
+    struct job *job;
     struct workers_client *client;
 };
 
@@ -62,7 +65,8 @@ struct worker_thread {
 
 struct pool {
     pthread_mutex_t mutex;
-    struct mailbox *waiting; /* struct order; empty while a thread is idle */
+    struct mailbox *lanes[LANES]; /* struct order; empty while a thread is idle */
+    int lane_count, next_lane;
     struct worker_thread *threads;
     enum worker worker;
     void (*after_job)(enum worker worker);
@@ -87,6 +91,20 @@ static void complete(struct workers_client *c, struct job *job)
     }
 }
 
+static void post(struct worker_thread *t)
+{
+    const int outcome = sem_post(&t->given);
+    CHECK(outcome == 0);
+}
+
+static struct mailbox *lane_of(const struct pool *p, const struct job *job)
+{
+    int lane = 0;
+    for (uint32_t place = job->place; place >= LANE_TIMES; place /= LANE_TIMES)
+        lane++;
+    return p->lanes[MIN(lane, p->lane_count - 1)];
+}
+
 static void give(struct pool *p, struct order order)
 {
     struct worker_thread *t = p->threads, *const end = t + kinds[p->worker].threads;
@@ -95,31 +113,38 @@ static void give(struct pool *p, struct order order)
         t++;
     if (t < end)
         t->is_idle = false;
-    else if (!mailbox_leave(p->waiting, &order))
+    else if (!mailbox_leave(lane_of(p, order.job), &order))
         panic("too many jobs wait for the worker \"%s\"", kinds[p->worker].name);
     pthread_mutex_unlock(&p->mutex);
     if (t == end)
         return;
     t->order = order;
-    const int outcome = sem_post(&t->given);
-    CHECK(outcome == 0);
+    post(t);
 }
 
 /* false: none waits, and t is idle. */
 static bool take_waiting(struct worker_thread *t, struct order *order)
 {
-    pthread_mutex_lock(&t->pool->mutex);
-    const bool has_one = mailbox_receive(t->pool->waiting, order, 1) == 1;
+    struct pool *p = t->pool;
+    bool has_one = false;
+    pthread_mutex_lock(&p->mutex);
+    for (int i = 0; i < p->lane_count && !has_one; i++) {
+        has_one = mailbox_receive(p->lanes[p->next_lane], order, 1) == 1;
+        p->next_lane = (p->next_lane + 1) % p->lane_count;
+    }
     t->is_idle = !has_one;
-    pthread_mutex_unlock(&t->pool->mutex);
+    pthread_mutex_unlock(&p->mutex);
     return has_one;
 }
 
+/* Of an idle thread. Without a job: it is to end. */
 static struct order await_order(struct worker_thread *t)
 {
     while (sem_wait(&t->given) != 0)
         CHECK(errno == EINTR);
-    return t->order;
+    const struct order order = t->order;
+    t->order = (struct order){0};
+    return order;
 }
 
 static void *run(void *context)
@@ -146,7 +171,9 @@ static void pool_start(struct pool *p)
     const int count = kinds[p->worker].threads;
     const int outcome = pthread_mutex_init(&p->mutex, NULL);
     CHECK(outcome == 0);
-    p->waiting = mailbox_new_blocking(sizeof(struct order), (size_t)count * (JOBS_MAX + 1));
+    p->lane_count = p->worker == WORKER_READ ? LANES : 1;
+    for (int i = 0; i < p->lane_count; i++)
+        p->lanes[i] = mailbox_new_blocking(sizeof(struct order), JOBS_MAX);
     for (int i = 0; i < count; i++) {
         struct worker_thread *t = &p->threads[i];
         *t = (struct worker_thread){.pool = p, .is_idle = true};
@@ -176,8 +203,8 @@ void workers_stop(struct workers *w)
 {
     CHECK(!w->stopped);
     atomic_store(&w->stopped, true);
-    for (int i = 0; i < THREADS; i++)
-        give(w->threads[i].pool, (struct order){0});
+    for (int i = 0; i < THREADS; i++) /* heeded when no job is left */
+        post(&w->threads[i]);
     for (int i = 0; i < THREADS; i++) {
         const int outcome = pthread_join(w->threads[i].id, NULL);
         CHECK(outcome == 0);
@@ -192,7 +219,8 @@ void workers_free(struct workers *w)
     for (int i = 0; i < THREADS; i++)
         sem_destroy(&w->threads[i].given);
     for (enum worker worker = 0; worker < WORKERS; worker++) {
-        mailbox_free(w->pools[worker].waiting);
+        for (int i = 0; i < w->pools[worker].lane_count; i++)
+            mailbox_free(w->pools[worker].lanes[i]);
         pthread_mutex_destroy(&w->pools[worker].mutex);
     }
     free(w);
@@ -203,7 +231,7 @@ struct workers_client *workers_client_new(struct workers *w)
     struct workers_client *c = xcalloc(1, sizeof(*c));
     c->workers = w;
     /* Room for all that can be under way: stopping must not wait for a loop that has ended. */
-    c->completed = mailbox_new(sizeof(struct job *), THREADS * (JOBS_MAX + 2));
+    c->completed = mailbox_new(sizeof(struct job *), THREADS + (WORKERS - 1 + LANES) * JOBS_MAX);
     return c;
 }
 

@@ -38,7 +38,7 @@ void outlet_release(struct conn *c)
     }
     const struct workers_port workers = node_workers(c->server->node);
     struct release *r = xmalloc(sizeof(*r));
-    *r = (struct release){{free_memory, end_release}, c->out};
+    *r = (struct release){{.work = free_memory, .done = end_release}, c->out};
     buf_init(&c->out);
     workers.submit(workers.context, WORKER_READ, &r->job);
 }

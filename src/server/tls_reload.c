@@ -187,7 +187,7 @@ enum status tls_reload_open(struct server *s, struct error *e)
     s->certificates = certificates_new();
     s->tls_reload = xcalloc(1, sizeof(*s->tls_reload));
     s->tls_reload->server = s;
-    s->tls_reload->job = (struct job){look, looked};
+    s->tls_reload->job = (struct job){.work = look, .done = looked};
     use(s, set);
     return STATUS_OK;
 }

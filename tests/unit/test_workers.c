@@ -13,6 +13,7 @@
 #include "runtime/workers.h"
 
 #define JOBS 100
+#define JOB(to_work, when_done) {.work = (to_work), .done = (when_done)}
 
 struct counted {
     struct job job;
@@ -64,7 +65,7 @@ static void each_worker_runs_its_jobs_in_order_and_wakes_the_client(void **state
     int next_work[2] = {0}, next_done[2] = {0};
     for (int i = 0; i < JOBS; i++)
         for (int worker = 0; worker < 2; worker++) {
-            jobs[worker][i] = (struct counted){.job = {work, done}, .number = i,
+            jobs[worker][i] = (struct counted){.job = JOB(work, done), .number = i,
                                                .next_work = &next_work[worker],
                                                .next_done = &next_done[worker]};
             port.submit(port.context, (enum worker)worker, &jobs[worker][i].job);
@@ -88,7 +89,7 @@ static void stopping_runs_what_is_queued_and_lets_it_be_completed(void **state)
     struct counted jobs[JOBS];
     int next_work = 0, next_done = 0;
     for (int i = 0; i < JOBS; i++) {
-        jobs[i] = (struct counted){.job = {work, done}, .number = i, .next_work = &next_work,
+        jobs[i] = (struct counted){.job = JOB(work, done), .number = i, .next_work = &next_work,
                                    .next_done = &next_done};
         port.submit(port.context, WORKER_FLUSH, &jobs[i].job);
     }
@@ -105,7 +106,7 @@ struct patient {
     struct job job;
     struct workers_port port;
     uint64_t pauses;
-    int done_count;
+    int done_count, begun_as;
 };
 
 static void wait_for_ever(struct job *job)
@@ -121,8 +122,9 @@ static void stopping_ends_the_pauses_of_a_long_job(void **state)
     struct workers *w = workers_start(count_ended);
     struct workers_client *client = workers_client_new(w);
     int next_done = 0;
-    struct counted nothing = {.job = {work, done}, .next_work = &(int){0}, .next_done = &next_done};
-    struct patient p = {.job = {wait_for_ever, done}, .port = workers_client_port(client)};
+    struct counted nothing = {.job = JOB(work, done), .next_work = &(int){0},
+                              .next_done = &next_done};
+    struct patient p = {.job = JOB(wait_for_ever, done), .port = workers_client_port(client)};
     p.port.submit(p.port.context, WORKER_SNAPSHOT, &p.job);
     p.port.submit(p.port.context, WORKER_FLUSH, &nothing.job); /* others are not held up */
     run_until_done(client, &next_done, 1);
@@ -140,11 +142,11 @@ static void a_read_does_not_wait_for_another_that_takes_long(void **state)
     for (enum worker worker = WORKER_LONG; worker < WORKERS; worker++) {
         struct workers *w = workers_start(count_ended);
         struct workers_client *client = workers_client_new(w);
-        struct patient p = {.job = {wait_for_ever, done}, .port = workers_client_port(client)};
+        struct patient p = {.job = JOB(wait_for_ever, done), .port = workers_client_port(client)};
         int next_work = 0, next_done = 0;
         p.port.submit(p.port.context, worker, &p.job);
         for (int i = 0; i < JOBS; i++) {
-            struct counted read = {.job = {work, done}, .number = i, .next_work = &next_work,
+            struct counted read = {.job = JOB(work, done), .number = i, .next_work = &next_work,
                                    .next_done = &next_done};
             p.port.submit(p.port.context, worker, &read.job);
             run_until_done(client, &next_done, i + 1);
@@ -155,9 +157,15 @@ static void a_read_does_not_wait_for_another_that_takes_long(void **state)
     }
 }
 
+static pthread_rwlock_t gate = PTHREAD_RWLOCK_INITIALIZER;
+static atomic_int jobs_begun;
+
 static void take_a_while(struct job *job)
 {
     struct patient *p = container_of(job, struct patient, job);
+    pthread_rwlock_rdlock(&gate);
+    p->begun_as = atomic_fetch_add(&jobs_begun, 1);
+    pthread_rwlock_unlock(&gate);
     p->port.pause(p->port.context, 1000);
 }
 
@@ -173,10 +181,10 @@ static void no_job_lines_up_behind_one_that_takes_long(void **state)
         struct workers *w = workers_start(count_ended);
         struct workers_client *client = workers_client_new(w);
         const struct workers_port port = workers_client_port(client);
-        struct patient endless = {.job = {wait_for_ever, done}, .port = port}, jobs[JOBS];
+        struct patient endless = {.job = JOB(wait_for_ever, done), .port = port}, jobs[JOBS];
         port.submit(port.context, worker, &endless.job);
         for (int i = 0; i < JOBS; i++) {
-            jobs[i] = (struct patient){.job = {take_a_while, count_done}, .port = port};
+            jobs[i] = (struct patient){.job = JOB(take_a_while, count_done), .port = port};
             port.submit(port.context, worker, &jobs[i].job);
         }
         for (int i = 0; i < JOBS; i++)
@@ -187,6 +195,29 @@ static void no_job_lines_up_behind_one_that_takes_long(void **state)
     }
 }
 
+static void a_few_rows_do_not_wait_for_all_of_a_large_request(void **state)
+{
+    (void)state;
+    enum { MANY = 4000, FEW = 20 };
+    static struct patient jobs[MANY + FEW];
+    struct workers *w = workers_start(count_ended);
+    struct workers_client *client = workers_client_new(w);
+    const struct workers_port port = workers_client_port(client);
+    pthread_rwlock_wrlock(&gate);
+    for (uint32_t i = 0; i < MANY + FEW; i++) {
+        const struct job job = {.work = take_a_while, .done = count_done, .place = i % MANY};
+        jobs[i] = (struct patient){.job = job, .port = port};
+        port.submit(port.context, WORKER_READ, &jobs[i].job);
+    }
+    atomic_store(&jobs_begun, 0);
+    pthread_rwlock_unlock(&gate);
+    workers_stop(w);
+    for (int i = MANY; i < MANY + FEW; i++)
+        assert_in_range(jobs[i].begun_as, 0, MANY / 2);
+    workers_client_free(client);
+    workers_free(w);
+}
+
 static void an_entry_does_not_wait_while_all_readers_are_busy(void **state)
 {
     (void)state;
@@ -195,11 +226,11 @@ static void an_entry_does_not_wait_while_all_readers_are_busy(void **state)
     const struct workers_port port = workers_client_port(client);
     struct patient reads[64];
     for (size_t i = 0; i < ARRAY_COUNT(reads); i++) {
-        reads[i] = (struct patient){.job = {wait_for_ever, done}, .port = port};
+        reads[i] = (struct patient){.job = JOB(wait_for_ever, done), .port = port};
         port.submit(port.context, WORKER_READ, &reads[i].job);
     }
     int next_done = 0;
-    struct counted row = {.job = {work, done}, .next_work = &(int){0}, .next_done = &next_done};
+    struct counted row = {.job = JOB(work, done), .next_work = &(int){0}, .next_done = &next_done};
     port.submit(port.context, WORKER_ENTRY, &row.job);
     run_until_done(client, &next_done, 1);
     workers_stop(w);
@@ -226,7 +257,7 @@ static void the_first_reads_give_way_less_than_further_ones(void **state)
     const struct workers_port port = workers_client_port(client);
     struct ranked reads[FIRST_READERS + 1];
     for (size_t i = 0; i < ARRAY_COUNT(reads); i++) {
-        reads[i] = (struct ranked){.patient = {.job = {note_nice_and_wait, done}, .port = port}};
+        reads[i] = (struct ranked){.patient = {.job = JOB(note_nice_and_wait, done), .port = port}};
         port.submit(port.context, WORKER_READ, &reads[i].patient.job);
     }
     workers_stop(w);
@@ -248,7 +279,7 @@ static void the_end_of_each_job_is_told(void **state)
     struct counted jobs[WORKERS];
     for (int i = 0; i < WORKERS; i++) { /* one after the other */
         atomic_store(&ended[i], 0);
-        jobs[i] = (struct counted){.job = {work, done}, .number = i, .next_work = &next_work,
+        jobs[i] = (struct counted){.job = JOB(work, done), .number = i, .next_work = &next_work,
                                    .next_done = &next_done};
         port.submit(port.context, (enum worker)i, &jobs[i].job);
         run_until_done(client, &next_done, i + 1);
@@ -267,6 +298,7 @@ int main(void)
         cmocka_unit_test(stopping_runs_what_is_queued_and_lets_it_be_completed),
         cmocka_unit_test(a_read_does_not_wait_for_another_that_takes_long),
         cmocka_unit_test(no_job_lines_up_behind_one_that_takes_long),
+        cmocka_unit_test(a_few_rows_do_not_wait_for_all_of_a_large_request),
         cmocka_unit_test(an_entry_does_not_wait_while_all_readers_are_busy),
         cmocka_unit_test(the_first_reads_give_way_less_than_further_ones),
         cmocka_unit_test(the_end_of_each_job_is_told),
