@@ -64,6 +64,12 @@ static bool is_long(const struct exec *x, uint64_t work)
            (x->long_read == NULL || x->long_read->count < PARTS_MAX);
 }
 
+/* It is taken without a part. */
+static bool waits_for_room(struct exec *x, uint64_t work)
+{
+    return x->is_taken = x->waiting_rows > 0 && work >= x->waiting_rows;
+}
+
 static bool add_part(struct exec *x, uint64_t work, struct view *view)
 {
     if (view == NULL)
@@ -101,7 +107,7 @@ static bool add_part(struct exec *x, uint64_t work, struct view *view)
 bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
 {
     const uint64_t work = rows + bytes / ROW_BYTES;
-    if (x->is_taken || !is_long(x, work))
+    if (x->is_taken || !is_long(x, work) || waits_for_room(x, work))
         return x->is_taken;
     if (x->rehearsal != NULL)
         return x->is_taken = true;
@@ -151,7 +157,7 @@ bool long_read_takes_unnamed(struct exec *x, uint64_t count)
 {
     const uint64_t work = LOOKUP_ROWS * count;
     if (x->is_taken || x->rehearsal != NULL || !is_long(x, work) ||
-        cache_has_all(keyspace_cache(x->keyspace)))
+        cache_has_all(keyspace_cache(x->keyspace)) || waits_for_room(x, work))
         return x->is_taken;
     return add_part(x, work,
                     x->in_script ? view_open_state(x->keyspace)
@@ -188,7 +194,8 @@ bool lookups_go_on(struct exec *x, struct lookups *l)
 
 void long_read_set_run(struct exec *x, void (*run)(struct exec *x))
 {
-    x->long_read->parts[x->long_read->count - 1]->run = run;
+    if (x->long_read != NULL)
+        x->long_read->parts[x->long_read->count - 1]->run = run;
 }
 
 uint64_t long_read_rows_of_script(const struct exec *x)

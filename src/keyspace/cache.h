@@ -198,6 +198,7 @@ struct cache_view;
 typedef size_t cache_view_part(struct bytes key, struct bytes value);
 struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_t dirty_max,
                                    cache_view_part *part_of);
+bool cache_has_room_for_a_view(const struct cache *c); /* beside the open ones */
 /* A new cache with these rows; once, by any thread. Free it before the view is closed. */
 struct cache *cache_view_load(struct cache_view *v);
 void cache_view_close(struct cache_view *v);

@@ -92,7 +92,7 @@ static size_t pass_all(struct pass p, struct bytes prefixes)
     return p.rows;
 }
 
-static bool has_room_for_a_view(const struct cache *c)
+bool cache_has_room_for_a_view(const struct cache *c)
 {
     size_t bytes = 0;
     for (struct queue_node *n = queue_first(&c->views); n != NULL; n = queue_next(&c->views, n))
@@ -103,7 +103,7 @@ static bool has_room_for_a_view(const struct cache *c)
 struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_t dirty_max,
                                    cache_view_part *part_of)
 {
-    if (!has_room_for_a_view(c) || pass_all((struct pass){.cache = c}, prefixes) > dirty_max)
+    if (!cache_has_room_for_a_view(c) || pass_all((struct pass){.cache = c}, prefixes) > dirty_max)
         return NULL;
     struct cache_view *v = xcalloc(1, sizeof(*v));
     v->snapshot = kv_snapshot(c->kv);

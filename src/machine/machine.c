@@ -344,6 +344,7 @@ static void read_request(struct machine *m, const struct read_run *run, struct e
         transaction_exec(m, x, run->request);
     } else {
         CHECK(run->request->kind == REQ_COMMAND);
+        x->waiting_rows = run->waiting_rows;
         exec_command(m, x, run->request);
     }
 }
@@ -366,7 +367,9 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
     import_source_end(m, run->request);
     const bool met_due = !run->judge_by_log && keyspace_met_due(m->keyspace, run->names);
     keyspace_read_end(m->keyspace);
-    if (!met_due && block.waits)
+    if (!met_due && x.is_taken && x.long_read == NULL)
+        m->wants = READ_WANTS_ROOM;
+    else if (!met_due && block.waits)
         run->reader = waiters_add_reader(m, run, &block);
     m->may_move = m->may_store = m->may_await_expiry = m->may_come_back = false;
     arena_reset(&m->arena);

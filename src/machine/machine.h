@@ -77,7 +77,7 @@ uint32_t machine_apply(struct machine *m, const struct machine_entry *entry);
 
 enum read_result {
     READ_DONE, READ_MET_DUE, READ_WAITS, READ_WANTS_LOG, READ_WANTS_SOURCE, READ_IS_LONG,
-    READ_WANTS_LOOP
+    READ_WANTS_LOOP, READ_WANTS_ROOM
 };
 
 /* Runs a command with CMD_READ, or an EXEC without watches of such alone, at now_ms. READ_MET_DUE:
@@ -88,7 +88,8 @@ enum read_result {
  * READ_WANTS_LOG: a script came to a write; nothing was replied, it has to run in the log.
  * READ_WANTS_SOURCE: the source of an EVAL is not stored yet: it is to run behind what stores it
  * (machine_script_store()), for whoever sees its reply may use its sha. Only where may_store.
- * READ_IS_LONG: nothing was replied, long_read is the caller's. Only where long_rows is not 0. */
+ * READ_IS_LONG: nothing was replied, long_read is the caller's. Only where long_rows is not 0.
+ * READ_WANTS_ROOM: nothing was replied, it is a command of waiting_rows or more. */
 struct waiter;
 struct read_run {
     const struct request *request;
@@ -99,6 +100,7 @@ struct read_run {
     void *client;
     struct buf *names;
     uint64_t long_rows;          /* exec.long_rows */
+    uint64_t waiting_rows;       /* exec.waiting_rows */
     uint32_t rehearsal;          /* its cold_walks.number; 0: it had none */
     struct long_read *long_read; /* out, READ_IS_LONG */
     struct waiter *reader; /* out, READ_WAITS */

@@ -6,7 +6,8 @@
  *                                      run as what is ready; others went on meanwhile
  *
  * So no connection sees a later state before an earlier one (§3.10), and none waits for another's
- * rows. Reads that take long to run go the same way, and their connections take turns. */
+ * rows. Reads that take long to run go the same way, and their connections take turns. So do
+ * huge reads for which there is no room yet (long_reads.c). */
 
 #include "node/shard_internal.h"
 
@@ -131,9 +132,54 @@ void cold_line_up(struct shard *s, struct batch *b)
     queue_push_back(&s->cold_ready, &b->node);
 }
 
+void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
+                     struct record *record)
+{
+    struct batch *cold = cold_hold(s, record->slot->owner);
+    if (cold != b) {
+        cold->clock_ms = MAX(cold->clock_ms, b->clock_ms);
+        batch_add(&s->read_pool, cold, r, record);
+        record->slot = NULL;
+    }
+    CHECK(!cold->waits_for_room);
+    cold->waits_for_room = true;
+    cold->tries = FETCH_PASSES; /* or others would take the room while it fetches again */
+    queue_remove(&cold->node);
+    queue_push_back(&s->cold_for_room, &cold->node);
+}
+
+/* Before all others, so that the room is its own. */
+static void resume(struct shard *s, struct batch *b)
+{
+    b->waits_for_room = false;
+    b->missing_rows--;
+    queue_remove(&b->node);
+    queue_push_front(&s->cold_ready, &b->node);
+}
+
+/* A new connection may get the address of this one. */
+void cold_forgotten(struct shard *s, const void *owner)
+{
+    struct batch *b = find(s, owner);
+    if (b != NULL && b->waits_for_room)
+        resume(s, b);
+}
+
+static bool may_resume(const struct shard *s)
+{
+    return !queue_is_empty(&s->cold_for_room) && long_reads_have_room(s);
+}
+
+bool cold_has_next(const struct shard *s)
+{
+    return !queue_is_empty(&s->cold_ready) || may_resume(s);
+}
+
 struct batch *cold_next(struct shard *s)
 {
     struct queue_node *node;
+    if (may_resume(s))
+        resume(s, batch_at(queue_first(&s->cold_for_room)));
     while ((node = queue_first(&s->cold_ready)) != NULL) {
         struct batch *b = container_of(node, struct batch, node);
         if (b->missing_rows == 0)
@@ -147,7 +193,8 @@ struct batch *cold_next(struct shard *s)
 void cold_free_all(struct shard *s)
 {
     struct queue_node *node;
-    while ((node = queue_first(&s->cold)) != NULL || (node = queue_first(&s->cold_ready)) != NULL)
+    while ((node = queue_first(&s->cold)) != NULL || (node = queue_first(&s->cold_ready)) != NULL ||
+           (node = queue_first(&s->cold_for_room)) != NULL)
         batch_free(&s->read_pool, container_of(node, struct batch, node));
     s->cold_count = 0;
 }

@@ -305,7 +305,7 @@ static bool is_due(struct shard *s, const struct search *search)
 void fetch_for_read(struct shard *s, const struct request *r, struct batch *reads)
 {
     struct search search = {.shard = s, .awaited = {&reads->missing_rows, .reads = reads},
-                            .pass = reads->tries,
+                            .pass = MIN(reads->tries, FETCH_PASSES - 1),
                             .is_lone = requests_in_flight(s) <= 1 && r->arg_count <= FEW_ARGS};
     if (fetch_may_begin(s) && (r->arg_count >= FETCH_MANY_ARGS || is_due(s, &search)))
         machine_tell_missing(s->machine, r, &(struct missing_rows){fetch_row, &search});

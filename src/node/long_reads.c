@@ -11,7 +11,8 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#define LONG_READS_MAX 64 /* each holds a view; further ones run in the data loop */
+#define LONG_READS_MAX 64 /* each holds a view; as many more if they are huge, else none */
+#define HUGE_READS_MAX 4  /* their threads: a further one would only hold its view meanwhile */
 #define HUGE_TIMES 16     /* the least work of a long read */
 
 struct long_job {
@@ -23,6 +24,7 @@ struct long_job {
     struct batch *later; /* reads of its connection; NULL: they wait no more */
     struct shard_script script; /* exec NULL: it is none */
     struct buf request;         /* a script's */
+    enum worker worker;
     const char *error;          /* not NULL: its reply, whatever the worker makes */
     atomic_bool is_unwanted;
     bool has_run;
@@ -59,6 +61,7 @@ static void release_later(struct long_job *j)
 static void job_free(struct long_job *j)
 {
     j->shard->long_count--;
+    j->shard->huge_count -= j->worker == WORKER_HUGE;
     queue_remove(&j->node);
     long_read_free(j->read);
     buf_clear(&j->request);
@@ -99,19 +102,31 @@ static uint64_t rows_min(const struct shard *s)
     return s->o.long_read_rows > 0 ? s->o.long_read_rows : LONG_READ_ROWS;
 }
 
+uint64_t long_reads_huge_rows(const struct shard *s)
+{
+    return HUGE_TIMES * rows_min(s);
+}
+
+bool long_reads_have_room(const struct shard *s)
+{
+    return s->huge_count < HUGE_READS_MAX && s->long_count < 2 * LONG_READS_MAX &&
+           s->install.step == INSTALL_NONE &&
+           (s->long_count == 0 || cache_has_room_for_a_view(s->cache));
+}
+
 /* However many clients run KEYS, the GET of a large value finds a thread. */
 static enum worker worker_of(const struct shard *s, const struct long_read *read)
 {
     if (long_read_task(read) != NULL)
         return WORKER_SCRIPT;
-    return long_read_work(read) < HUGE_TIMES * rows_min(s) ? WORKER_LONG : WORKER_HUGE;
+    return long_read_work(read) < long_reads_huge_rows(s) ? WORKER_LONG : WORKER_HUGE;
 }
 
 uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot)
 {
-    if (slot->is_urgent || s->long_count == LONG_READS_MAX || s->install.step != INSTALL_NONE)
+    if (slot->is_urgent || s->long_count == 2 * LONG_READS_MAX || s->install.step != INSTALL_NONE)
         return 0;
-    return rows_min(s);
+    return s->long_count < LONG_READS_MAX ? rows_min(s) : long_reads_huge_rows(s);
 }
 
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
@@ -127,6 +142,7 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     j->job = (struct job){.work = work, .done = done};
     j->shard = s;
     j->read = read;
+    j->worker = worker_of(s, read);
     j->later = cold_hold(s, record->slot->owner);
     if (long_read_task(read) != NULL) {
         request_encode(&j->request, request);
@@ -136,7 +152,8 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     record_move(&j->record, record);
     queue_push_back(&s->long_reads, &j->node);
     s->long_count++;
-    s->o.workers.submit(s->o.workers.context, worker_of(s, read), &j->job);
+    s->huge_count += j->worker == WORKER_HUGE;
+    s->o.workers.submit(s->o.workers.context, j->worker, &j->job);
 }
 
 struct shard_script *shard_next_script(struct shard *s, struct shard_script *before)

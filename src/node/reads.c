@@ -342,9 +342,14 @@ static void store_source(struct shard *s, const struct request *r)
         b->due = batch_new(&s->read_pool);
 }
 
-/* false: it has to wait for an entry (wait_for_expiry(), store_source()); nothing was replied. */
-static bool run_read(struct shard *s, const struct request *r, struct record *record,
-                     uint64_t clock_ms, enum run_mode mode)
+enum outcome {
+    TAKEN,
+    WAITS_FOR_ENTRY, /* wait_for_expiry(), store_source() */
+    WAITS_FOR_ROOM,  /* long_reads_have_room() */
+};
+
+static enum outcome run_read(struct shard *s, const struct request *r, struct record *record,
+                             uint64_t clock_ms, enum run_mode mode)
 {
     const struct shard_host *host = s->o.host;
     struct reply_slot *slot = record->slot;
@@ -352,11 +357,11 @@ static bool run_read(struct shard *s, const struct request *r, struct record *re
     void *client = NULL;
     if (host->read_follows(s->o.context, slot)) {
         add_to_log(s, *r, record);
-        return true;
+        return TAKEN;
     }
     if (record->came_back == READ_WANTS_LOG) {
         move_to_log(s, *r, record);
-        return true;
+        return TAKEN;
     }
     host->reply_begin(s->o.context, slot, &reply, &client);
     struct read_run run = {
@@ -372,29 +377,33 @@ static bool run_read(struct shard *s, const struct request *r, struct record *re
         .long_rows = mode == RUN_STALE ? 0 : long_reads_rows(s, slot),
         .rehearsal = record->rehearsal,
     };
+    if (mode == RUN_READY && slot->owner != NULL && !long_reads_have_room(s))
+        run.waiting_rows = long_reads_huge_rows(s);
     const enum read_result result = machine_read(s->machine, &run);
     const bool waits_for_source = result == READ_WANTS_SOURCE && mode == RUN_READY;
     if (waits_for_source)
         store_source(s, r);
     if (result == READ_MET_DUE || waits_for_source)
-        return false;
+        return WAITS_FOR_ENTRY;
+    if (result == READ_WANTS_ROOM)
+        return WAITS_FOR_ROOM;
     if (result == READ_WANTS_LOG || result == READ_WANTS_SOURCE) {
         move_to_log(s, *r, record);
-        return true;
+        return TAKEN;
     }
     s->reads++;
     if (result == READ_IS_LONG) {
         long_reads_begin(s, run.long_read, record, r);
-        return true;
+        return TAKEN;
     }
     if (result == READ_WAITS) {
         blocked_reader(s, record, &run);
-        return true;
+        return TAKEN;
     }
     record->slot = NULL;
     slot->record = NULL;
     host->reply_end(s->o.context, slot, &reply, run.command);
-    return true;
+    return TAKEN;
 }
 
 /* Runs what the budget allows; true when the batch is done. */
@@ -428,8 +437,18 @@ static bool run_batch(struct shard *s, struct batch *b, enum run_mode mode, stru
         const bool follows = mode == RUN_READY && must_follow(s, record->slot->owner);
         if (follows && s->space == SPACE_PLENTY && machine_script_is_new(s->machine, &r))
             store_source(s, &r); /* with those before it, not one behind the other */
-        if (follows || !run_read(s, &r, record, b->clock_ms, mode))
+        const enum outcome outcome =
+            follows ? WAITS_FOR_ENTRY : run_read(s, &r, record, b->clock_ms, mode);
+        if (outcome == WAITS_FOR_ENTRY)
             defer(s, &later, &r, record);
+        if (outcome != WAITS_FOR_ROOM)
+            continue;
+        cold_await_room(s, b, &r, record);
+        if (b->is_cold) {
+            b->position = b->requests.size - left.size;
+            b->asked = --b->done;
+            break;
+        }
     }
     if (later != NULL)
         wait_for_expiry(s, later);
@@ -586,8 +605,7 @@ static uint64_t deadline_of_due(const struct shard *s, const struct queue *q)
 uint64_t reads_due_us(const struct shard *s)
 {
     const struct batch *ready = first_of(&s->read_ready);
-    if (s->read_stale != NULL || first_of(&s->read_again) != NULL ||
-        first_of(&s->cold_ready) != NULL)
+    if (s->read_stale != NULL || first_of(&s->read_again) != NULL || cold_has_next(s))
         return 0;
     if (ready != NULL && ready->index <= s->applied_index)
         return 0;

@@ -46,6 +46,7 @@ static struct shard *shard_new(const struct shard_options *options)
     queue_init(&s->read_again);
     queue_init(&s->cold);
     queue_init(&s->cold_ready);
+    queue_init(&s->cold_for_room);
     queue_init(&s->long_reads);
     queue_init(&s->rehearsals.busy);
     queue_init(&s->preparations.all);
@@ -196,6 +197,7 @@ void shard_forget(struct shard *s, struct reply_slot *slot)
     record->slot = NULL;
     slot->record = NULL;
     long_reads_forgotten(s, record);
+    cold_forgotten(s, slot->owner);
     if (record->is_blocked)
         blocked_forgotten(s, record);
 }

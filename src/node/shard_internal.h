@@ -236,12 +236,13 @@ struct shard {
     struct preparations preparations;
     /* cold.c */
     struct queue cold, cold_ready; /* struct batch, a connection's each: waits for rows; may run */
-    struct batch *cold_of[COLD_CHAINS]; /* both, by connection */
+    struct queue cold_for_room;    /* the same: waits for long_reads_have_room() */
+    struct batch *cold_of[COLD_CHAINS]; /* all, by connection */
     uint32_t cold_count;
 
     /* long_reads.c */
     struct queue long_reads;
-    uint32_t long_count;
+    uint32_t long_count, huge_count; /* all; those in WORKER_HUGE */
 
     /* expiry.c */
     bool expiry_proposed;
@@ -458,6 +459,12 @@ bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struc
                 bool lacks_rows);
 /* Later reads of a connection wait as for one row more. NULL for no connection. */
 struct batch *cold_hold(struct shard *s, const void *owner);
+/* The read r of b, and later ones of its connection, wait until long reads have room. It stays
+ * at the head of b if that is cold itself. */
+void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
+                     struct record *record);
+bool cold_has_next(const struct shard *s);
+void cold_forgotten(struct shard *s, const void *owner); /* a request of that connection */
 void cold_line_up(struct shard *s, struct batch *b); /* it lacks no rows: behind the others */
 struct batch *cold_next(struct shard *s);            /* to be run; NULL: none */
 void cold_end(struct shard *s, struct batch *b);     /* all of it is answered */
@@ -466,6 +473,9 @@ void cold_free_all(struct shard *s);
 /* --- long_reads.c ----------------------------------------------------------------------------- */
 
 uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot); /* exec.long_rows */
+/* For one more huge read. Without it such reads wait, where they can. */
+bool long_reads_have_room(const struct shard *s);
+uint64_t long_reads_huge_rows(const struct shard *s);
 /* Takes over read and record. request: needed if it may come back. */
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
                       const struct request *request);

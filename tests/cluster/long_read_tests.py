@@ -180,7 +180,7 @@ def large_values_are_read_beside_any_number_of_walks() -> None:
         node.call("EVAL", "for i = 1, ARGV[1] do redis.call('SET', ARGV[2] .. i, i) end", 0, COUNT, "a" * 4000)
         node.call("RPUSH", "list", *whole)
         node.call("SAVE")
-        walkers = [Client(node.address) for _ in range(6)]
+        walkers = [Client(node.address) for _ in range(200)]
         for client in walkers:
             client.send("KEYS", "*" + "a" * 2000 + "b")
         wait_for("no worker has begun", lambda: worker_ns(node) > 100_000_000)

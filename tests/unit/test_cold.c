@@ -366,7 +366,7 @@ static void reads_leave_room_for_the_rows_of_an_entry(void **state)
         assert_true(shard_read(w.shard, &many, &r[i].slot, false));
     }
     turns(&w);
-    const uint32_t beyond = CLIENTS - 16384 / KEYS; /* they are long reads */
+    const uint32_t beyond = 4; /* of the six others: huge reads, for which there is room */
     assert_int_equal(w.shard->long_count, beyond);
     assert_int_equal(w.fetch_count, 16384 + beyond);
     sw_write(&w, NULL, "INCR a");
@@ -623,6 +623,53 @@ static void a_transaction_may_have_more_long_reads_than_get_a_view(void **state)
     end(&w, r, 2);
 }
 
+static void huge_reads_wait_for_room_and_others_go_on(void **state)
+{
+    (void)state;
+    enum { CLIENTS = 200, ROOM = 4 };
+    static struct sw_request r[2 * CLIENTS + 1];
+    struct sw_request *const later = &r[CLIENTS], *const other = &later[CLIENTS];
+    struct sw_world w;
+    begin(&w);
+    w.holds_fetches = false;
+    sw_read(&w, other, "HLEN h");
+    sw_settle(&w);
+    sw_request_clear(other);
+    w.holds_fetches = true;
+    for (int i = 0; i < CLIENTS; i++) {
+        r[i].slot.owner = later[i].slot.owner = &r[i];
+        sw_read(&w, &r[i], "HSCAN h 0 COUNT 1000 MATCH f7");
+        sw_read(&w, &later[i], "HLEN h");
+    }
+    turns(&w);
+    for (uint32_t i = w.fetch_count; i > 0; i--) /* their rehearsals */
+        sw_fetch(&w, 0);
+    for (int i = 0; i < 10; i++)
+        turns(&w);
+    assert_int_equal(w.shard->long_count, ROOM);
+    for (int i = 0; i < 2 * CLIENTS; i++)
+        assert_string_equal(sw_reply(&r[i]), "");
+
+    shard_forget(w.shard, &r[100].slot);
+    shard_forget(w.shard, &later[100].slot);
+    *other = (struct sw_request){.slot.owner = &r[100]};
+    sw_read(&w, other, "HLEN h");
+    turns(&w);
+    assert_string_equal(sw_reply(other), ":600\r\n");
+
+    for (int i = 0; i < CLIENTS; i++) {
+        if (i == 100)
+            continue;
+        assert_in_range(w.shard->long_count, 1, ROOM);
+        sw_fetch(&w, 0);
+        assert_string_equal(sw_reply(&r[i]), "*2\r\n$1\r\n0\r\n*2\r\n$2\r\nf7\r\n$2\r\nv7\r\n");
+        turns(&w);
+        assert_string_equal(sw_reply(&later[i]), ":600\r\n");
+    }
+    assert_int_equal(w.shard->cold_count, 0);
+    end(&w, r, ARRAY_COUNT(r));
+}
+
 static void a_long_read_that_was_left_holds_nobody(void **state)
 {
     (void)state;
@@ -811,6 +858,7 @@ int main(void)
         cmocka_unit_test(a_long_read_sees_its_moment_while_others_go_on),
         cmocka_unit_test(long_reads_in_an_entry_see_their_place_in_it),
         cmocka_unit_test(a_transaction_may_have_more_long_reads_than_get_a_view),
+        cmocka_unit_test(huge_reads_wait_for_room_and_others_go_on),
         cmocka_unit_test(a_long_read_that_was_left_holds_nobody),
         cmocka_unit_test(a_long_read_leaves_out_only_what_the_log_has_expired),
         cmocka_unit_test(randomkey_looks_among_many_due_keys_in_a_worker),
