@@ -21,11 +21,11 @@ struct long_job {
     struct shard *shard;
     struct long_read *read;
     struct record record;
-    struct batch *later; /* reads of its connection; NULL: they wait no more */
+    struct batch *later;        /* reads of its connection; NULL: they wait no more */
     struct shard_script script; /* exec NULL: it is none */
     struct buf request;         /* a script's */
     enum worker worker;
-    const char *error;          /* not NULL: its reply, whatever the worker makes */
+    const char *error; /* not NULL: its reply, whatever the worker makes */
     atomic_bool is_unwanted;
     bool has_run;
     uint64_t took_us;

@@ -17,13 +17,13 @@
 #include "base/thread.h"
 #include "runtime/urgent.h"
 
-#define JOBS_MAX 65536  /* in a lane: of each client one at most (RAFT LOG), or node/fetch.c's */
+#define JOBS_MAX 65536 /* in a lane: of each client one at most (RAFT LOG), or node/fetch.c's */
 #define FULL_WAIT_NS 200000
 #define PAUSE_US_MAX 20000 /* at once: so long a pause may outlast the order to stop */
 #define RUN_AT_ONCE 32
-#define LONG_READERS 4 /* and as many for huge reads */
+#define LONG_READERS 4   /* and as many for huge reads */
 #define SCRIPT_RUNNERS 2 /* each may take script-memory-max */
-#define READERS 16     /* what a disk is fast with */
+#define READERS 16       /* what a disk is fast with */
 #define LANES 4
 #define LANE_TIMES 8 /* the first lane has so many places, each further one so many times more */
 #define THREADS (WORKERS - 5 + 2 * LONG_READERS + SCRIPT_RUNNERS + 2 * READERS)
@@ -58,7 +58,7 @@ struct worker_thread {
     pthread_t id;
     struct pool *pool;
     int nicer;
-    bool is_idle;       /* under the pool's mutex; who clears it sets order, and posts given */
+    bool is_idle; /* under the pool's mutex; who clears it sets order, and posts given */
     struct order order;
     sem_t given;
 };

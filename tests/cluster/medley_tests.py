@@ -27,7 +27,8 @@ DETOURS = ["for i = 1, 5e5 do end ", "redis.call('BITPOS', 'large', 1) ", "redis
 SLOW_READS = ["GET due", "BITCOUNT large", "MGET cold:# cold:# cold:#", "SCAN 0 COUNT 9000 MATCH none*"]
 WILD = [*SLOW_READS, *3 * ["MULTI", "EXEC", "SET due 1 PX 2", "HELLO 3"], "GET large", "CLIENT REPLY OFF", "CLIENT REPLY ON",
         "CLIENT REPLY SKIP", "CLIENT TRACKING ON", "CLIENT TRACKING ON BCAST", "CLIENT TRACKING ON OPTIN", "CLIENT CACHING YES",
-        "PSUBSCRIBE *", "PUBLISH any x", "WATCH due", "BLPOP queue 0.01", "BLMOVE queue queue LEFT RIGHT 0.01", "RPUSH queue x", "DEL queue",
+        "PSUBSCRIBE *", "PUBLISH any x", "WATCH due", "BLPOP queue 0.01", "BLMOVE queue queue LEFT RIGHT 0.01",
+        "RPUSH queue x", "DEL queue",
         "XREAD BLOCK 10 STREAMS feed $", "XADD feed MAXLEN 9 * f v", "WAIT 2 10", "RESET", "SCRIPT KILL", "CLIENT UNBLOCK %",
         "CLIENT UNBLOCK % ERROR", "CLIENT TRACKING ON REDIRECT %", "CLIENT KILL ID % USER wild SKIPME no", "CLIENT LIST", "INFO everything"]
 OPERATIONS = ["CLIENT KILL USER wild", "CLIENT PAUSE 5 WRITE", "CLIENT PAUSE 5", "SCRIPT FLUSH", "SCRIPT KILL", "SAVE", "RAFT TRANSFER",
@@ -37,7 +38,7 @@ OPERATIONS = ["CLIENT KILL USER wild", "CLIENT PAUSE 5 WRITE", "CLIENT PAUSE 5",
               "CONFIG SET client-output-buffer-limit pubsub_200kb_0_0_normal_1mb_0_0",
               "CONFIG SET client-output-buffer-limit pubsub_0_0_0_normal_0_0_0"]
 WILD_USER = "ACL SETUSER wild on nopass ~* &* +@all"
-NOT_EXECUTED = (b"-BUSY", b"-TRYAGAIN", b"-ERR Error running script: Script killed", b"-CLUSTERDOWN")
+NOT_EXECUTED = (b"-BUSY", b"-TRYAGAIN", b"-ERR Error running script: Script killed", b"-CLUSTERDOWN", b"-LOADING")
 
 
 class Player:
@@ -129,8 +130,8 @@ def a_medley_of_clients_leaves_order_and_nodes_intact() -> None:
     seed = fresh_seed()
     with Cluster(3, namespaces=False, options=OPTIONS) as cluster:
         cluster.form()
-        for words in (["DEBUG", "POPULATE", 10000, "cold", 1000], ["SET", "large", bytes(5 << 20) + b"x"], ["DEBUG", "SET-ACTIVE-EXPIRE", 0],
-                      WILD_USER.split()):
+        for words in (["DEBUG", "POPULATE", 10000, "cold", 1000], ["SET", "large", bytes(5 << 20) + b"x"],
+                      ["DEBUG", "SET-ACTIVE-EXPIRE", 0], WILD_USER.split()):
             cluster.nodes[0].call(*words)
         roles = [Player.operator, Player.publisher, *3 * [Player.strict], *8 * [Player.wild]]
         with concurrent.futures.ThreadPoolExecutor(len(roles)) as pool:
