@@ -74,7 +74,7 @@ struct batch {
     uint32_t missing;           /* a bit for each of these, from the next on: it may lack rows */
     uint64_t unfinished_us;     /* since when it is left over from a turn; 0: it is not */
     /* cold.c */
-    bool is_cold, is_stale, waits_for_room;
+    bool is_cold, is_stale, waits_for_room, is_forgotten;
     uint32_t missing_rows, tries; /* being fetched; for the next read */
     const void *owner;            /* the connection of all of them */
     struct batch *next_cold;

@@ -44,12 +44,18 @@ static struct batch *begin(struct shard *s, const void *owner, bool is_stale)
     return b;
 }
 
-void cold_end(struct shard *s, struct batch *b)
+static void unchain(struct shard *s, const struct batch *b)
 {
     struct batch **at = chain_of(s, b->owner);
     while (*at != b)
         at = &(*at)->next_cold;
     *at = b->next_cold;
+}
+
+void cold_end(struct shard *s, struct batch *b)
+{
+    if (!b->is_forgotten)
+        unchain(s, b);
     CHECK(s->cold_count > 0);
     s->cold_count--;
     CHECK(b->missing_rows == 0);
@@ -80,6 +86,14 @@ static void rehearse_later(struct shard *s, struct batch *b)
     }
 }
 
+static void move_read(struct shard *s, struct batch *to, const struct batch *from,
+                      const struct request *r, struct record *record)
+{
+    to->clock_ms = MAX(to->clock_ms, from->clock_ms);
+    batch_add(&s->read_pool, to, r, record);
+    record->slot = NULL;
+}
+
 bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struct record *record,
                 bool lacks_rows)
 {
@@ -107,9 +121,7 @@ bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struc
     }
     if (is_new)
         queue_push_back(cold->missing_rows > 0 ? &s->cold : &s->cold_ready, &cold->node);
-    cold->clock_ms = MAX(cold->clock_ms, b->clock_ms);
-    batch_add(&s->read_pool, cold, r, record);
-    record->slot = NULL;
+    move_read(s, cold, b, r, record);
     return true;
 }
 
@@ -136,11 +148,8 @@ void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
                      struct record *record)
 {
     struct batch *cold = cold_hold(s, record->slot->owner);
-    if (cold != b) {
-        cold->clock_ms = MAX(cold->clock_ms, b->clock_ms);
-        batch_add(&s->read_pool, cold, r, record);
-        record->slot = NULL;
-    }
+    if (cold != b)
+        move_read(s, cold, b, r, record);
     CHECK(!cold->waits_for_room);
     cold->waits_for_room = true;
     cold->tries = FETCH_PASSES; /* or others would take the room while it fetches again */
@@ -161,7 +170,11 @@ static void resume(struct shard *s, struct batch *b)
 void cold_forgotten(struct shard *s, const void *owner)
 {
     struct batch *b = find(s, owner);
-    if (b != NULL && b->waits_for_room)
+    if (b == NULL)
+        return;
+    unchain(s, b);
+    b->is_forgotten = true;
+    if (b->waits_for_room)
         resume(s, b);
 }
 

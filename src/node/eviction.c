@@ -46,7 +46,7 @@ static void fetch_key(void *context, struct bytes key)
     struct shard *s = context;
     struct eviction_fetch *f = &s->eviction_fetch;
     if (!fetch_if_quick(s, key, &f->quick_rows))
-        fetch_ahead(s, key, (struct awaited){.rows = &f->jobs, .is_ahead = !f->holds_apply});
+        fetch_for(s, key, (struct awaited){.rows = &f->jobs, .is_ahead = !f->holds_apply});
 }
 
 /* What is too much because maxmemory was lowered is no gain of writes. */

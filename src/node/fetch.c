@@ -1,7 +1,11 @@
 /* fetch.c -- rows that are on the disk alone, read by several threads before they are needed
  * (ARCHITECTURE §7): the data loop waits for none of them.
  *
- *   what lacks rows --> a job for each --> into the cache; who waits is told
+ *   what lacks rows --> lines --> a job for each --> into the cache; who waits is told
+ *
+ * The first 7 rows that somebody waits for go into the first line, the next 56 into the second,
+ * and so on. Each line has its share of jobs. So a request waits behind earlier ones of about its
+ * size, and only for the beginning of larger ones, however many there are.
  *
  * Entries have threads of their own: apply stands in no line behind reads. The rows of a write of
  * this node's clients are fetched early, while it is replicated; its entry takes over what is
@@ -25,8 +29,12 @@
 #include "kv/kv.h"
 #include "kv/state_store.h"
 
-#define FETCHES_MAX 16384 /* at once, for entries and again for others; the loop reads the rest */
-#define ROWS_FIRST 256    /* of one request or entry at once; four times as many with each pass */
+#define LINE_TIMES 8
+#define LINE_JOBS 512                     /* keep the readers at work through a long turn */
+#define LINE_BYTES_MAX ((size_t)64 << 20) /* a million rows; who needs further ones reads them */
+#define WHOLE_PASSES 2                    /* keys, elements; then mostly what the cache dropped: */
+#define LATER_ROWS_MAX 4096               /* of a request beyond its size all would go again */
+
 #define QUICK_ROWS 256    /* of one request that the loop finds in files itself: 2 to 4 ms */
 #define FEW_ARGS 3        /* a key and an element */
 #define IDLE_MAX 256      /* struct fetch that are kept for later */
@@ -52,7 +60,14 @@ struct fetch {
     bool is_timed;
     enum status status;
     struct awaited awaited;
-    struct fetch **early; /* its place in fetches.early; NULL: it has none */
+    struct fetch **early;    /* its place in fetches.early; NULL: it has none */
+    struct fetch_line *line; /* NULL: it began early */
+};
+
+/* In a line, before its key. */
+struct waiting_row {
+    struct awaited awaited;
+    uint32_t place, key_size;
 };
 
 /* --- reads, and how long they sleep ----------------------------------------------------------- */
@@ -158,7 +173,6 @@ void fetch_submit(struct shard *s, struct awaited awaited, struct job *job)
     if (awaited.reads == NULL)
         s->fetches.early_writes = EARLY_WRITES;
     const enum worker worker = is_for_entry(awaited) ? WORKER_ENTRY : WORKER_READ;
-    job->place = awaited.rows == NULL ? 0 : *awaited.rows;
     s->o.workers.submit(s->o.workers.context, worker, job);
 }
 
@@ -171,18 +185,30 @@ void fetch_arrived(struct shard *s, struct awaited awaited)
         cold_line_up(s, awaited.reads);
 }
 
+static void end_row(struct shard *s, struct awaited awaited)
+{
+    s->fetches.entry_rows_done += is_for_entry(awaited);
+    fetch_arrived(s, awaited);
+}
+
+static void move_up(struct shard *s, struct fetch_line *line);
+
 static void done(struct job *job)
 {
     struct fetch *f = container_of(job, struct fetch, job);
     struct shard *s = f->shard;
+    struct fetch_line *line = f->line;
     if (f->is_timed)
         sleeps_note(&s->fetches.sleeps, f->slept_us);
     take(s, buf_bytes(&f->key), &f->value, f->status, f->store_version);
     if (f->early != NULL)
         *f->early = NULL;
-    s->fetches.entry_rows_done += is_for_entry(f->awaited);
-    fetch_arrived(s, f->awaited);
+    end_row(s, f->awaited);
     become_idle(&s->fetches, f);
+    if (line != NULL) {
+        line->jobs--;
+        move_up(s, line);
+    }
 }
 
 static struct fetch *take_idle(struct shard *s)
@@ -196,6 +222,78 @@ static struct fetch *take_idle(struct shard *s)
     f->job = (struct job){.work = work, .done = done};
     f->shard = s;
     return f;
+}
+
+/* line NULL: early. */
+static struct fetch *begin(struct shard *s, struct bytes key, struct awaited awaited,
+                           uint32_t place, struct fetch_line *line)
+{
+    struct fetches *all = &s->fetches;
+    struct fetch *f = take_idle(s);
+    queue_push_back(&all->busy, &f->node);
+    all->busy_count++;
+    f->is_timed = all->count++ % SAMPLE == 0;
+    f->kv = state_store_kv(s->o.store);
+    f->store_version = cache_store_version(s->cache);
+    buf_reset(&f->key);
+    buf_append_bytes(&f->key, key);
+    f->awaited = awaited;
+    f->early = NULL;
+    f->line = line;
+    if (line != NULL)
+        line->jobs++;
+    f->job.place = place;
+    fetch_submit(s, awaited, &f->job);
+    return f;
+}
+
+/* --- lines ------------------------------------------------------------------------------------ */
+
+static struct fetch_line *line_of(struct fetches *all, struct awaited awaited, uint32_t place)
+{
+    uint32_t n = 0;
+    for (; place >= LINE_TIMES && n < FETCH_LINES - 1; place /= LINE_TIMES)
+        n++;
+    return is_for_entry(awaited) ? &all->entry_lines[n] : &all->other_lines[n];
+}
+
+void fetch_for(struct shard *s, struct bytes key, struct awaited awaited)
+{
+    const struct waiting_row row = {awaited, *awaited.rows + 1, (uint32_t)key.size};
+    struct fetch_line *line = line_of(&s->fetches, awaited, row.place);
+    if (line->waiting.size >= LINE_BYTES_MAX)
+        return;
+    ++*awaited.rows;
+    s->fetches.entry_rows += is_for_entry(awaited);
+    if (line->jobs < LINE_JOBS) {
+        begin(s, key, awaited, row.place, line);
+        return;
+    }
+    buf_append(&line->waiting, &row, sizeof(row));
+    buf_append_bytes(&line->waiting, key);
+}
+
+static bool is_still_wanted(const struct shard *s, struct bytes key, struct awaited awaited)
+{
+    return (awaited.reads == NULL || !awaited.reads->is_forgotten) && fetch_may_begin(s) &&
+           !shard_stops(s) && cache_lacks(s->cache, key);
+}
+
+/* Afterwards no row waits in a line that has room for a job. */
+static void move_up(struct shard *s, struct fetch_line *line)
+{
+    while (line->waiting.size > 0 && line->jobs < LINE_JOBS) {
+        struct waiting_row row;
+        memcpy(&row, buf_data(&line->waiting), sizeof(row));
+        const struct bytes key = bytes_of(buf_data(&line->waiting) + sizeof(row), row.key_size);
+        if (is_still_wanted(s, key, row.awaited))
+            begin(s, key, row.awaited, row.place, line);
+        else
+            end_row(s, row.awaited);
+        buf_consume(&line->waiting, sizeof(row) + key.size);
+    }
+    if (line->waiting.size == 0)
+        buf_recycle(&line->waiting);
 }
 
 /* --- what lacks rows -------------------------------------------------------------------------- */
@@ -220,35 +318,19 @@ static bool read_here(struct shard *s, struct bytes key)
     return status == STATUS_OK;
 }
 
-static void begin(const struct search *search, struct bytes key, struct fetch **early)
-{
-    struct shard *s = search->shard;
-    struct fetches *all = &s->fetches;
-    const uint64_t for_entries = fetch_entry_rows(s);
-    const uint64_t for_others = all->busy_count - for_entries;
-    if ((is_for_entry(search->awaited) ? for_entries : for_others) >= FETCHES_MAX)
-        return;
-    struct fetch *f = take_idle(s);
-    queue_push_back(&all->busy, &f->node);
-    all->busy_count++;
-    f->is_timed = all->count++ % SAMPLE == 0;
-    f->kv = state_store_kv(s->o.store);
-    f->store_version = cache_store_version(s->cache);
-    buf_reset(&f->key);
-    buf_append_bytes(&f->key, key);
-    f->awaited = search->awaited;
-    all->entry_rows += is_for_entry(f->awaited);
-    f->early = early;
-    if (early != NULL)
-        *early = f;
-    else
-        ++*f->awaited.rows;
-    fetch_submit(s, f->awaited, &f->job);
-}
-
 static struct fetch **early_place(struct fetches *all, struct bytes key)
 {
     return &all->early[crc32c(0, key) % ARRAY_COUNT(all->early)];
+}
+
+static void begin_early(struct shard *s, struct bytes key)
+{
+    struct fetch **place = early_place(&s->fetches, key);
+    if (*place != NULL) /* it is left to its entry */
+        return;
+    s->fetches.entry_rows++;
+    *place = begin(s, key, (struct awaited){0}, 0, NULL);
+    (*place)->early = place;
 }
 
 /* An entry waits for the early fetch of its row, if there is one, instead of reading it twice. */
@@ -274,14 +356,11 @@ static void fetch_row(void *context, struct bytes key)
         search->found += read_here(s, key);
         return;
     }
-    if (awaited.rows == NULL) {
-        struct fetch **place = early_place(&s->fetches, key);
-        if (*place == NULL) /* else it is left to its entry */
-            begin(search, key, place);
-    } else if (*awaited.rows < (uint32_t)ROWS_FIRST << 2 * search->pass &&
-               (!is_for_entry(awaited) || !take_over(search, key))) {
-        begin(search, key, NULL);
-    }
+    if (awaited.rows == NULL)
+        begin_early(s, key);
+    else if ((search->pass < WHOLE_PASSES || *awaited.rows < LATER_ROWS_MAX) &&
+             (!is_for_entry(awaited) || !take_over(search, key)))
+        fetch_for(s, key, awaited);
 }
 
 /* A snapshot's install waits for what is under way: nothing new begins. */
@@ -305,7 +384,7 @@ static bool is_due(struct shard *s, const struct search *search)
 void fetch_for_read(struct shard *s, const struct request *r, struct batch *reads)
 {
     struct search search = {.shard = s, .awaited = {&reads->missing_rows, .reads = reads},
-                            .pass = MIN(reads->tries, FETCH_PASSES - 1),
+                            .pass = reads->tries,
                             .is_lone = requests_in_flight(s) <= 1 && r->arg_count <= FEW_ARGS};
     if (fetch_may_begin(s) && (r->arg_count >= FETCH_MANY_ARGS || is_due(s, &search)))
         machine_tell_missing(s->machine, r, &(struct missing_rows){fetch_row, &search});
@@ -347,11 +426,6 @@ bool fetch_if_quick(struct shard *s, struct bytes key, uint32_t *found)
         return false;
     *found += read_here(s, key);
     return true;
-}
-
-void fetch_ahead(struct shard *s, struct bytes key, struct awaited awaited)
-{
-    begin(&(struct search){.shard = s, .awaited = awaited}, key, NULL);
 }
 
 void shard_fetch(struct shard *s, const struct request *request)
@@ -420,5 +494,9 @@ void fetch_free_all(struct shard *s)
     while ((node = queue_first(&s->fetches.busy)) != NULL ||
            (node = queue_first(&s->fetches.idle)) != NULL)
         fetch_free(container_of(node, struct fetch, node));
+    for (int i = 0; i < FETCH_LINES; i++) {
+        buf_clear(&s->fetches.entry_lines[i].waiting);
+        buf_clear(&s->fetches.other_lines[i].waiting);
+    }
     buf_clear(&s->fetches.value);
 }

@@ -22,16 +22,15 @@
 #include "machine/entry.h"
 
 #define LARGE_EXEC_BYTES 2048 /* a transaction of few commands may name many rows in them */
-#define PREPARATIONS_MAX 256
+#define PREPARATIONS_MAX 16384
 #define PREPARED_BYTES_MAX ((size_t)64 << 20)
-#define ROWS_AT_ONCE 64     /* of all together: reads of others stand in line behind them */
 #define LEADING_ROWS 4      /* so few may lead to others: a key, a group, fences */
 #define PIPELINE_STEP 32    /* writes: their rows take about a millisecond */
 #define STEP_OVERLAP 16     /* rows that keep the readers at work until the next step */
 #define TOLD_ROWS_MIN 16    /* fewer do not hold another node for long */
 #define TOLD_ROW_BYTES 2048 /* of a request for each row: more cost the link more than they save */
 #define BEHIND_MAX 64       /* entries: with more to apply a node has no use for what is to come */
-#define PATIENCE_US 1000000 /* without a row: the write goes on, and is timed as any other */
+#define PATIENCE_US 1000000 /* without any row: the write goes on, and is timed as any other */
 
 enum stage { STAGE_KEYS, STAGE_ELEMENTS, STAGE_WALKS, STAGE_DONE };
 
@@ -40,13 +39,12 @@ struct preparation {
     struct block *request; /* encoded; NULL: a step of a pipeline */
     uint64_t client;       /* 0: nobody waits */
     enum stage next;
-    struct buf rows;     /* keys by buf_append_sized(), not asked for yet */
     uint32_t row_count;  /* that the last stage found */
     uint32_t quick_rows; /* fetch_if_quick() */
     uint32_t repeats;    /* of stages */
-    uint32_t jobs;       /* under way */
+    uint32_t missing;    /* rows and rehearsals that are under way */
     uint64_t entry_rows; /* a step ends when fetches.entry_rows_done is there */
-    uint64_t until_us;
+    uint64_t since_us;
     bool is_told; /* to the other nodes, or by one; or it is not worth it */
 };
 
@@ -72,7 +70,7 @@ static struct preparation *begin(struct shard *s, uint64_t client)
 {
     struct preparation *p = xcalloc(1, sizeof(*p));
     p->client = client;
-    p->until_us = s->now_us + PATIENCE_US;
+    p->since_us = s->now_us;
     queue_push_back(&s->preparations.all, &p->node);
     s->preparations.count++;
     return p;
@@ -90,7 +88,6 @@ static void end(struct shard *s, struct preparation *p)
     s->preparations.count--;
     s->preparations.bytes -= p->request == NULL ? 0 : p->request->size;
     block_unref(p->request);
-    buf_clear(&p->rows);
     free(p);
 }
 
@@ -102,6 +99,11 @@ struct search {
     bool has_found;
 };
 
+static struct awaited awaited_by(struct preparation *p)
+{
+    return (struct awaited){.rows = &p->missing, .is_ahead = true};
+}
+
 static void note_row(void *context, struct bytes key)
 {
     struct search *search = context;
@@ -109,18 +111,13 @@ static void note_row(void *context, struct bytes key)
     search->has_found = true;
     if (fetch_if_quick(search->shard, key, &p->quick_rows))
         return;
-    buf_append_sized(&p->rows, key);
+    fetch_for(search->shard, key, awaited_by(p));
     p->row_count++;
-}
-
-static struct awaited awaited_by(struct preparation *p)
-{
-    return (struct awaited){.rows = &p->jobs, .is_ahead = true};
 }
 
 static bool is_busy(const struct preparation *p)
 {
-    return p->jobs > 0 || p->rows.size > 0;
+    return p->missing > 0;
 }
 
 /* On to the next stage that has something to wait for. */
@@ -145,7 +142,7 @@ static void advance(struct shard *s, struct preparation *p, const struct request
 static void tell_others(struct shard *s, struct preparation *p, const struct request *r)
 {
     const size_t size = p->request->size;
-    const bool is_rehearsed = p->next == STAGE_DONE && p->jobs > 0;
+    const bool is_rehearsed = p->next == STAGE_DONE && is_busy(p);
     const bool has_many = p->row_count >= TOLD_ROWS_MIN && size / TOLD_ROW_BYTES <= p->row_count;
     if (p->is_told || !(is_rehearsed || has_many) || (r->flags & REQUEST_READ) ||
         size > ENTRY_BATCH_MAX || !shard_relays(s) ||
@@ -250,40 +247,27 @@ static void next_stage(struct shard *s, struct preparation *p)
     tell_others(s, p, &r);
 }
 
-static void ask_for_rows(struct shard *s, struct preparation *p)
+/* Rows of others count: its own may be in line behind them. */
+static uint64_t patience_end_us(const struct shard *s, const struct preparation *p)
 {
-    const uint32_t share = MAX(1, ROWS_AT_ONCE / s->preparations.count);
-    while (p->rows.size > 0 && p->jobs < share) {
-        struct reader rest;
-        reader_init(&rest, buf_bytes(&p->rows));
-        const struct bytes key = reader_sized(&rest);
-        if (cache_lacks(s->cache, key))
-            fetch_ahead(s, key, awaited_by(p));
-        buf_consume(&p->rows, p->rows.size - reader_left(&rest));
-        p->until_us = s->now_us + PATIENCE_US;
-    }
-}
-
-static void go_on(struct shard *s, struct preparation *p)
-{
-    ask_for_rows(s, p);
-    while (p->next != STAGE_DONE && !is_busy(p)) {
-        next_stage(s, p);
-        ask_for_rows(s, p);
-    }
+    return MAX(p->since_us, s->preparations.arrived_us) + PATIENCE_US;
 }
 
 void prepare_turn(struct shard *s)
 {
+    const uint64_t arrived = s->fetches.count - s->fetches.busy_count;
+    if (arrived != s->preparations.arrived)
+        s->preparations.arrived_us = s->now_us;
+    s->preparations.arrived = arrived;
     for (struct preparation *p = first(s), *next; p != NULL; p = next) {
         next = behind(s, p);
-        const bool gives_up = s->now_us >= p->until_us || !fetch_may_begin(s);
+        const bool gives_up = s->now_us >= patience_end_us(s, p) || !fetch_may_begin(s);
         if (gives_up) {
             p->next = STAGE_DONE;
             p->entry_rows = 0;
-            buf_clear(&p->rows);
         }
-        go_on(s, p);
+        if (p->next != STAGE_DONE && !is_busy(p))
+            next_stage(s, p);
         const bool is_done = !is_busy(p) && s->fetches.entry_rows_done >= p->entry_rows;
         if ((is_done || gives_up) && p->client != 0) {
             s->o.host->prepared(s->o.context, p->client);
@@ -296,11 +280,10 @@ void prepare_turn(struct shard *s)
 
 uint64_t prepare_due_us(const struct shard *s)
 {
-    uint64_t due_us = NEVER;
     for (const struct preparation *p = first(s); p != NULL; p = behind(s, p))
         if (p->client != 0)
-            due_us = MIN(due_us, p->until_us);
-    return due_us;
+            return patience_end_us(s, p);
+    return NEVER;
 }
 
 void prepare_free_all(struct shard *s)

@@ -103,7 +103,7 @@ static bool begin(void *context, struct rehearsal *rehearsal)
     s->rehearsals.count++;
     s->rehearsals.begun++;
     s->rehearsals.probe_us = s->now_us + PROBE_US;
-    ++*j->awaited.rows;
+    j->job.place = ++*j->awaited.rows;
     fetch_submit(s, j->awaited, &j->job);
     return s->rehearsals.count < REHEARSALS_MAX; /* a probe is of a whole request or entry */
 }

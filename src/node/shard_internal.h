@@ -35,8 +35,16 @@ struct sleeps {
     uint8_t wary;       /* so many more requests or entries are looked at, since one slept */
 };
 
+#define FETCH_LINES 7
+
+struct fetch_line {
+    uint32_t jobs;
+    struct buf waiting; /* rows that have none yet */
+};
+
 /* Rows of the store on their way to the cache (fetch.c). */
 struct fetches {
+    struct fetch_line entry_lines[FETCH_LINES], other_lines[FETCH_LINES];
     struct queue busy, idle;
     uint32_t busy_count, idle_count, skipped;
     struct fetch *early[512]; /* for writes that are not committed yet, by the hash of their key */
@@ -44,8 +52,8 @@ struct fetches {
     uint32_t host_rows;       /* under way for shard_fetch() */
     struct buf value;
     struct sleeps sleeps;
-    uint64_t count;
-    uint64_t entry_rows, entry_rows_done; /* so far: given to the readers for entries, and back */
+    uint64_t count;                       /* of jobs so far */
+    uint64_t entry_rows, entry_rows_done; /* so far: wanted for entries, and back */
 };
 
 struct preparations {
@@ -53,6 +61,7 @@ struct preparations {
     uint32_t count;
     size_t bytes;         /* of their requests */
     uint64_t last_client; /* that has written; 0: none */
+    uint64_t arrived, arrived_us; /* rows that readers have brought so far, and when the last came */
 };
 
 struct rehearsals {
@@ -403,15 +412,15 @@ static inline uint64_t fetch_entry_rows(const struct shard *s) /* under way */
     return s->fetches.entry_rows - s->fetches.entry_rows_done;
 }
 
-/* Who waits for the job of a reader. */
+/* Who waits for a row or a rehearsal. */
 struct awaited {
-    uint32_t *rows;      /* counts the jobs of an entry, or of reads; NULL: nobody waits yet */
+    uint32_t *rows;      /* counts those of an entry, or of reads; NULL: nobody waits yet */
     struct batch *reads; /* NULL: an entry, or: */
     bool is_ahead;       /* a write that is not in the log yet (prepare.c), or the host */
 };
 /* Here and now. false: reads sleep, or too many rows were found so for one request. */
 bool fetch_if_quick(struct shard *s, struct bytes key, uint32_t *found);
-void fetch_ahead(struct shard *s, struct bytes key, struct awaited awaited);
+void fetch_for(struct shard *s, struct bytes key, struct awaited awaited); /* by a reader */
 bool fetch_may_begin(const struct shard *s);
 void fetch_submit(struct shard *s, struct awaited awaited, struct job *job);
 void fetch_arrived(struct shard *s, struct awaited awaited);
@@ -464,7 +473,7 @@ struct batch *cold_hold(struct shard *s, const void *owner);
 void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
                      struct record *record);
 bool cold_has_next(const struct shard *s);
-void cold_forgotten(struct shard *s, const void *owner); /* a request of that connection */
+void cold_forgotten(struct shard *s, const void *owner); /* that connection has ended */
 void cold_line_up(struct shard *s, struct batch *b); /* it lacks no rows: behind the others */
 struct batch *cold_next(struct shard *s);            /* to be run; NULL: none */
 void cold_end(struct shard *s, struct batch *b);     /* all of it is answered */

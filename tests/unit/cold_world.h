@@ -35,19 +35,22 @@ static inline void turns(struct sw_world *w)
     }
 }
 
-static inline void fetch_all(struct sw_world *w)
+/* Returns how many jobs those were. */
+static inline uint32_t fetch_all(struct sw_world *w)
 {
-    while (w->fetch_count > 0)
+    uint32_t count = 0;
+    for (; w->fetch_count > 0; count++)
         sw_fetch(w, 0);
     turns(w);
+    return count;
 }
 
 /* How many jobs went to threads until all was done. */
 static inline uint32_t fetched_rows(struct sw_world *w)
 {
     uint32_t count = 0;
-    for (turns(w); w->fetch_count > 0; fetch_all(w))
-        count += w->fetch_count;
+    for (turns(w); w->fetch_count > 0;)
+        count += fetch_all(w);
     return count;
 }
 

@@ -327,52 +327,177 @@ static void the_rows_of_a_transaction_are_fetched(void **state)
         buf_clear(&parts[i]);
 }
 
+#define NAMES_MAX 60000
+#define LINE_JOBS 512
+
+/* The command with the keys from key:first on. Valid until the next call. */
+static struct request of_many(const char *command, uint32_t first, uint32_t count)
+{
+    static char names[NAMES_MAX][16];
+    static struct bytes args[1 + NAMES_MAX];
+    args[0] = bytes_from_string(command);
+    for (uint32_t i = 0; i < count; i++)
+        args[1 + i] = bytes_of(names[i], (size_t)sprintf(names[i], "key:%u", first + i));
+    return (struct request){.kind = REQ_COMMAND, .args = args, .arg_count = 1 + count};
+}
+
+static void read_many(struct sw_world *w, struct sw_request *r, uint32_t first, uint32_t count)
+{
+    const struct request many = of_many("EXISTS", first, count);
+    assert_true(shard_read(w->shard, &many, &r->slot, false));
+}
+
+static void begin_with_room(struct sw_world *w)
+{
+    begin(w);
+    w->options.cache_bytes = 64 << 20;
+    sw_crash(w, KV_MEM_POWER_LOSS);
+    w->holds_fetches = false;
+    sw_settle(w);
+    w->holds_fetches = true;
+}
+
 static void all_rows_of_a_large_request_are_fetched(void **state)
 {
     (void)state;
-    enum { KEYS = 3000 };
-    static char names[KEYS][16];
-    static struct bytes args[1 + KEYS];
     struct sw_world w;
-    for (int i = 0; i < KEYS; i++)
-        args[1 + i] = bytes_of(names[i], (size_t)sprintf(names[i], "key:%d", i));
     for (int writes = 0; writes <= 1; writes++) {
         struct sw_request r = {.slot.owner = "x"};
-        const struct request many = {.kind = REQ_COMMAND, .args = args, .arg_count = 1 + KEYS};
-        args[0] = writes ? BYTES("DEL") : BYTES("EXISTS");
-        begin(&w);
+        const struct request many = of_many(writes ? "DEL" : "TOUCH", 0, NAMES_MAX);
+        begin_with_room(&w);
         assert_true(writes ? shard_write(w.shard, &many, &r.slot)
                            : shard_read(w.shard, &many, &r.slot, false));
-        assert_int_equal(fetched_rows(&w), KEYS);
+        assert_int_equal(fetched_rows(&w), NAMES_MAX);
         assert_string_equal(sw_reply(&r), ":0\r\n");
         end(&w, &r, 1);
     }
 }
 
-static void reads_leave_room_for_the_rows_of_an_entry(void **state)
+static void rows_that_the_cache_cannot_keep_are_not_fetched_without_end(void **state)
 {
     (void)state;
-    enum { CLIENTS = 70, KEYS = 256 };
-    static struct sw_request r[CLIENTS];
-    static char names[KEYS][16];
-    struct bytes args[1 + KEYS] = {BYTES("EXISTS")};
-    const struct request many = {.kind = REQ_COMMAND, .args = args, .arg_count = 1 + KEYS};
     struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
     begin(&w);
-    for (int i = 0; i < KEYS; i++)
-        args[1 + i] = bytes_of(names[i], (size_t)sprintf(names[i], "key:%d", i));
-    for (int i = 0; i < CLIENTS; i++) {
-        r[i].slot.owner = &r[i];
-        assert_true(shard_read(w.shard, &many, &r[i].slot, false));
+    read_many(&w, &r, 0, NAMES_MAX);
+    uint32_t jobs = 0;
+    for (turns(&w); w.fetch_count > 0; turns(&w))
+        for (int i = 0; i < 1000 && w.fetch_count > 0; i++, jobs++)
+            sw_fetch(&w, 0);
+    assert_in_range(jobs, NAMES_MAX + 1, 2 * NAMES_MAX + 3 * 4096 + 1);
+    assert_string_equal(sw_reply(&r), ":0\r\n");
+    end(&w, &r, 1);
+}
+
+static void the_rows_of_a_pipeline_are_fetched_side_by_side(void **state)
+{
+    (void)state;
+    enum { READS = 1000 };
+    static struct sw_request r[READS];
+    struct sw_world w;
+    begin_with_room(&w);
+    for (uint32_t i = 0; i < READS; i++) {
+        r[i].slot.owner = "x";
+        read_many(&w, &r[i], i, 1);
     }
     turns(&w);
-    const uint32_t beyond = 4; /* of the six others: huge reads, for which there is room */
-    assert_int_equal(w.shard->long_count, beyond);
-    assert_int_equal(w.fetch_count, 16384 + beyond);
-    sw_write(&w, NULL, "INCR a");
+    assert_int_equal(w.fetch_count, READS);
+    for (uint32_t i = 0; i < READS; i++)
+        assert_int_equal(w.fetches[i]->place, i + 1);
+    assert_int_equal(fetch_all(&w), READS);
+    assert_string_equal(sw_reply(&r[READS - 1]), ":0\r\n");
+    end(&w, r, READS);
+}
+
+static void many_large_reads_are_served_in_order_and_leave_room_for_others(void **state)
+{
+    (void)state;
+    enum { CLIENTS = 70, KEYS = 500 };
+    static struct sw_request r[CLIENTS + 1];
+    const uint32_t jobs = 7 * CLIENTS + 2 * LINE_JOBS;
+    struct sw_world w;
+    begin_with_room(&w);
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        r[i].slot.owner = &r[i];
+        read_many(&w, &r[i], i * KEYS, KEYS);
+    }
     turns(&w);
-    assert_int_equal(w.fetch_count, 16384 + beyond + 1);
-    end(&w, r, CLIENTS);
+    assert_int_equal(w.fetch_count, jobs);
+    sw_write(&w, NULL, "INCR a");
+    r[CLIENTS].slot.owner = "x";
+    sw_read(&w, &r[CLIENTS], "GET b");
+    turns(&w);
+    assert_int_equal(w.fetch_count, jobs + 2);
+    sw_fetch(&w, jobs);
+    sw_fetch(&w, jobs);
+    turns(&w);
+    assert_string_equal(sw_reply(&r[CLIENTS]), "$1\r\n2\r\n");
+    for (int i = 0; i < CLIENTS * KEYS / 2; i++)
+        sw_fetch(&w, 0);
+    turns(&w);
+    assert_string_equal(sw_reply(&r[CLIENTS / 3]), ":0\r\n");
+    assert_string_equal(sw_reply(&r[CLIENTS * 2 / 3]), "");
+    assert_int_equal(fetched_rows(&w), CLIENTS * KEYS / 2);
+    assert_string_equal(sw_reply(&r[CLIENTS - 1]), ":0\r\n");
+    end(&w, r, CLIENTS + 1);
+}
+
+static void a_read_waits_only_for_the_beginning_of_a_much_larger_one(void **state)
+{
+    (void)state;
+    enum { KEYS = 1000 };
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "y"}};
+    begin_with_room(&w);
+    read_many(&w, &r[0], 0, NAMES_MAX);
+    read_many(&w, &r[1], NAMES_MAX, KEYS);
+    turns(&w);
+    for (int i = 0; i < NAMES_MAX / 4; i++)
+        sw_fetch(&w, 0);
+    turns(&w);
+    assert_string_equal(sw_reply(&r[0]), "");
+    assert_string_equal(sw_reply(&r[1]), ":0\r\n");
+    end(&w, r, 2); /* with rows in line */
+}
+
+static void nobody_waits_for_the_rows_of_a_connection_that_has_ended(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "x"}};
+    begin_with_room(&w);
+    read_many(&w, &r[0], 0, NAMES_MAX);
+    turns(&w);
+    const uint32_t jobs = w.fetch_count;
+    shard_forget(w.shard, &r[0].slot);
+    sw_read(&w, &r[1], "DBSIZE"); /* of a new one at its address */
+    turns(&w);
+    assert_string_equal(sw_reply(&r[1]), ":4\r\n");
+    assert_int_equal(fetched_rows(&w), jobs);
+    assert_int_equal(w.shard->cold_count, 0);
+    end(&w, r, 2);
+}
+
+static bool workers_have_stopped(void *context, uint64_t us)
+{
+    (void)context;
+    (void)us;
+    return false;
+}
+
+static void no_row_leaves_its_line_once_the_workers_have_stopped(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin_with_room(&w);
+    read_many(&w, &r, 0, NAMES_MAX);
+    turns(&w);
+    w.shard->o.workers.pause = workers_have_stopped;
+    for (uint32_t jobs = w.fetch_count; jobs > 0; jobs--)
+        sw_fetch(&w, 0);
+    assert_int_equal(w.fetch_count, 0);
+    end(&w, &r, 1);
 }
 
 /* As after a restart, or on a node that was away: more rows than may be under way at once. */
@@ -395,10 +520,8 @@ static void all_rows_of_a_backlog_are_fetched_a_few_entries_ahead(void **state)
     }
     assert_true(w.commit - w.durable >= ENTRIES);
     sw_crash(&w, KV_MEM_POWER_LOSS);
-    for (turns(&w); w.fetch_count > 0; fetch_all(&w)) {
-        assert_in_range(w.fetch_count, 1, 1024 + WRITES);
-        fetched += w.fetch_count;
-    }
+    for (turns(&w); w.fetch_count > 0; fetched += fetch_all(&w))
+        assert_in_range(fetch_entry_rows(w.shard), 1, 1024 + WRITES);
     assert_int_equal(fetched, ENTRIES * WRITES);
     assert_int_equal(w.applied, w.commit);
     end(&w, NULL, 0);
@@ -847,7 +970,12 @@ int main(void)
         cmocka_unit_test(each_element_that_a_command_names_is_fetched),
         cmocka_unit_test(the_rows_of_a_transaction_are_fetched),
         cmocka_unit_test(all_rows_of_a_large_request_are_fetched),
-        cmocka_unit_test(reads_leave_room_for_the_rows_of_an_entry),
+        cmocka_unit_test(rows_that_the_cache_cannot_keep_are_not_fetched_without_end),
+        cmocka_unit_test(the_rows_of_a_pipeline_are_fetched_side_by_side),
+        cmocka_unit_test(many_large_reads_are_served_in_order_and_leave_room_for_others),
+        cmocka_unit_test(a_read_waits_only_for_the_beginning_of_a_much_larger_one),
+        cmocka_unit_test(nobody_waits_for_the_rows_of_a_connection_that_has_ended),
+        cmocka_unit_test(no_row_leaves_its_line_once_the_workers_have_stopped),
         cmocka_unit_test(all_rows_of_a_backlog_are_fetched_a_few_entries_ahead),
         cmocka_unit_test(cold_keys_expire_some_at_a_time_and_are_fetched_first),
         cmocka_unit_test(the_rows_of_evictions_and_of_a_source_are_fetched),

@@ -80,7 +80,7 @@ static void a_large_write_waits_alone_for_some_rows_at_a_time(void **state)
     const struct request del = naming("del", NAMES_MAX);
     assert_true(waits(&w, &del));
     turns(&w);
-    assert_int_equal(w.fetch_count, 64);
+    assert_int_equal(w.fetch_count, 511 + 2 * 512); /* three whole lines, and the jobs of two */
     struct sw_request other = {.slot.owner = "y"};
     sw_write(&w, &other, "INCR hot");
     turns(&w);
@@ -318,8 +318,29 @@ static void a_write_does_not_wait_for_a_disk_that_hangs(void **state)
     w.now_us += 1000000;
     turns(&w);
     assert_int_equal(w.prepared_count, 1);
-    assert_int_equal(fetched_rows(&w), 64);
+    assert_int_equal(fetched_rows(&w), 200 - 5);
     assert_int_equal(w.prepared_count, 1);
+    sw_clear(&w);
+}
+
+static void a_write_keeps_waiting_while_the_rows_of_earlier_ones_come(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w, FEATURE_LEVEL_MAX);
+    w.shard->warming.next_us = NEVER;
+    const struct request del = naming("del", 200);
+    for (int i = 0; i < 300; i++)
+        assert_true(waits(&w, &del));
+    for (int i = 0; i < 5; i++) {
+        turns(&w);
+        w.now_us += 900000;
+        sw_fetch(&w, 0);
+    }
+    turns(&w);
+    assert_int_equal(w.prepared_count, 0);
+    fetch_all(&w);
+    assert_int_equal(w.prepared_count, 300);
     sw_clear(&w);
 }
 
@@ -391,12 +412,12 @@ static void beyond_the_bound_a_write_goes_on_at_once(void **state)
     (void)state;
     struct sw_world w;
     begin(&w, FEATURE_LEVEL_MAX);
-    const struct request del = naming("del", 100);
-    for (int i = 0; i < 256; i++)
+    const struct request del = naming("del", 63);
+    for (int i = 0; i < 16384; i++)
         assert_true(waits(&w, &del));
     assert_false(waits(&w, &del));
     turns(&w);
-    assert_int_equal(w.fetch_count, 256);
+    assert_int_equal(w.fetch_count, 2 * 512);
     sw_clear(&w); /* with all of them under way */
 }
 
@@ -429,6 +450,7 @@ int main(void)
         cmocka_unit_test(a_small_write_is_rehearsed_once_and_a_draw_with_its_entry),
         cmocka_unit_test(a_pipeline_goes_on_as_its_rows_come),
         cmocka_unit_test(a_write_does_not_wait_for_a_disk_that_hangs),
+        cmocka_unit_test(a_write_keeps_waiting_while_the_rows_of_earlier_ones_come),
         cmocka_unit_test(other_nodes_are_told_once_where_it_pays_and_all_understand),
         cmocka_unit_test(what_another_node_tells_of_is_fetched_and_nothing_else_happens),
         cmocka_unit_test(beyond_the_bound_a_write_goes_on_at_once),
