@@ -189,6 +189,14 @@ bool cache_read_store(struct cache *c, struct bytes key, uint32_t hash)
     return status == STATUS_OK;
 }
 
+static void record(struct cache *c, struct bytes key, struct bytes value)
+{
+    if (c->record == NULL)
+        return;
+    buf_append_sized(c->record, key);
+    buf_append_sized(c->record, value);
+}
+
 struct row *row_load(struct cache *c, struct bytes key, uint32_t hash)
 {
     if (!store_counts(c, key, hash))
@@ -197,10 +205,8 @@ struct row *row_load(struct cache *c, struct bytes key, uint32_t hash)
     if (!is_there && !is_asked_again(c, hash))
         return NULL;
     const struct bytes value = is_there ? buf_bytes(&c->loaded) : BYTES_NONE;
-    if (is_there && c->record != NULL) {
-        buf_append_sized(c->record, key);
-        buf_append_sized(c->record, value);
-    }
+    if (is_there)
+        record(c, key, value);
     struct row *row = row_keep(c, key, hash, value.size);
     row->is_absent = !is_there;
     if (value.size > 0)
@@ -319,6 +325,14 @@ void cache_take(struct cache *c, struct bytes key, const struct bytes *value,
         memcpy(row_value(row), value->data, value->size);
     if (!row->is_absent)
         cache_note_read(c, hash);
+}
+
+void cache_take_walked(struct cache *c, struct bytes key, struct bytes value)
+{
+    if (!cache_has_room(c) || !cache_lacks(c, key))
+        return;
+    record(c, key, value);
+    cache_take(c, key, &value, c->ingest_epoch);
 }
 
 void cache_keep_absence(struct cache *c, struct bytes key)

@@ -91,6 +91,8 @@ uint64_t cache_store_version(const struct cache *c);
  * it still counts. */
 void cache_take(struct cache *c, struct bytes key, const struct bytes *value,
                 uint64_t store_version);
+/* A cursor has just given this row: it is kept as by cache_glance(). */
+void cache_take_walked(struct cache *c, struct bytes key, struct bytes value);
 /* cache_get() has just found no such row: the next one is not to ask the store. */
 void cache_keep_absence(struct cache *c, struct bytes key);
 /* From now on each row that cache_get() finds in the store is appended to *rows. */

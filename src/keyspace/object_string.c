@@ -9,6 +9,7 @@
 
 #define PART_MAX CHUNK_SIZE           /* in the row after a part was written */
 #define EMBSTR_MAX 44                 /* Redis: OBJ_ENCODING_EMBSTR_SIZE_LIMIT */
+#define WALKED_CHUNKS 8               /* fewer are not worth a walk */
 #define CHUNK_KEY_SIZE (ITEM_KEY_SUBKEY + 4)
 
 static struct bytes chunk_key(const struct object *o, size_t chunk, uint8_t key[CHUNK_KEY_SIZE])
@@ -25,6 +26,44 @@ static struct bytes chunk_get(const struct object *o, size_t chunk)
     struct bytes value;
     item_glance(o->keyspace, chunk_key(o, chunk, key), &value);
     return value;
+}
+
+/* Chunks in their order. Behind the first that memory lacks a walk reads them: the store reads
+ * ahead of that, and would wait for the disk at each look-up. */
+struct chunk_reader {
+    const struct object *object;
+    size_t end;      /* behind the last */
+    uint64_t misses; /* cache_misses() at the beginning */
+    bool is_walking, has_row;
+    struct cache_cursor cursor;
+    struct bytes key, value; /* its row */
+};
+
+static void begin_walk(struct chunk_reader *r, struct bytes from)
+{
+    uint8_t end[CHUNK_KEY_SIZE];
+    cache_cursor_open(r->object->keyspace->cache, &r->cursor, from,
+                      chunk_key(r->object, r->end, end), FORWARD);
+    r->is_walking = true;
+    r->has_row = cache_cursor_next(&r->cursor, &r->key, &r->value);
+}
+
+/* As chunk_get(). */
+static struct bytes chunk_read(struct chunk_reader *r, size_t chunk)
+{
+    struct keyspace *k = r->object->keyspace;
+    uint8_t room[CHUNK_KEY_SIZE];
+    const struct bytes key = chunk_key(r->object, chunk, room);
+    if (!r->is_walking && r->end - chunk >= WALKED_CHUNKS && cache_misses(k->cache) > r->misses)
+        begin_walk(r, key);
+    if (!r->is_walking)
+        return chunk_get(r->object, chunk);
+    if (r->has_row && bytes_compare(r->key, key) < 0)
+        r->has_row = cache_cursor_next(&r->cursor, &r->key, &r->value);
+    if (!r->has_row || !bytes_equal(r->key, key))
+        return BYTES_NONE;
+    cache_take_walked(k->cache, key, r->value);
+    return r->value;
 }
 
 static void chunk_put(const struct object *o, size_t chunk, struct bytes value)
@@ -50,9 +89,14 @@ struct bytes object_string_range(struct object *o, size_t offset, size_t count)
 
     buf_reset(&o->text);
     buf_reserve(&o->text, count); /* at once: growing would double it */
+    struct chunk_reader reader;
+    reader.object = o;
+    reader.end = (offset + count + CHUNK_SIZE - 1) / CHUNK_SIZE;
+    reader.misses = cache_misses(o->keyspace->cache);
+    reader.is_walking = false;
     while (count > 0) {
         const size_t start = offset % CHUNK_SIZE, part = MIN(count, CHUNK_SIZE - start);
-        const struct bytes stored = bytes_from(chunk_get(o, offset / CHUNK_SIZE), start);
+        const struct bytes stored = bytes_from(chunk_read(&reader, offset / CHUNK_SIZE), start);
         const size_t there = MIN(stored.size, part);
         uint8_t *to = buf_reserve(&o->text, part);
         if (there > 0) /* GCC makes a memcpy of bounded size `rep movsq`, which is slower */
@@ -62,6 +106,8 @@ struct bytes object_string_range(struct object *o, size_t offset, size_t count)
         offset += part;
         count -= part;
     }
+    if (reader.is_walking)
+        cache_cursor_close(&reader.cursor);
     return buf_bytes(&o->text);
 }
 

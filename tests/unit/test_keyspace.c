@@ -192,6 +192,44 @@ static void strings_written_in_parts_equal_plain_bytes(void **state)
     }
 }
 
+static void a_flushed_string_with_holes_and_changes_is_read_by_one_walk_and_kept(void **state)
+{
+    (void)state;
+    static const size_t flushed[] = {0, 5000, 9000, 70000, STRING_MAX - 3}, dirty[] = {9001, 40000};
+    static uint8_t plain[STRING_MAX];
+    struct world w;
+    struct object o;
+    struct cache_stats before, after;
+    world_init(&w, 1 << 20);
+    for (int is_dirty = 0; is_dirty <= 1; is_dirty++) {
+        world_begin(&w, 1);
+        if (!object_open(w.k, 0, BYTES("s"), &o))
+            object_set_string(&o, BYTES_NONE);
+        for (size_t i = 0; i < (is_dirty ? ARRAY_COUNT(dirty) : ARRAY_COUNT(flushed)); i++) {
+            const size_t at = is_dirty ? dirty[i] : flushed[i];
+            object_write_string(&o, at, BYTES("abc"));
+            memcpy(plain + at, "abc", 3);
+        }
+        object_save(&o);
+        object_close(&o);
+        world_end(&w);
+        if (!is_dirty) {
+            world_flush(&w);
+            world_close(&w);
+            world_open(&w, 1 << 20);
+        }
+    }
+    object_open(w.k, 0, BYTES("s"), &o);
+    cache_stats(w.cache, &before);
+    assert_true(bytes_equal(object_string(&o), bytes_of(plain, STRING_MAX)));
+    cache_stats(w.cache, &after);
+    assert_int_equal(after.misses - before.misses, 4); /* no hole is looked up */
+    assert_true(bytes_equal(object_string_range(&o, 70000, 3), BYTES("abc")));
+    assert_int_equal(cache_misses(w.cache), after.misses);
+    object_close(&o);
+    world_clear(&w);
+}
+
 /* --- names ----------------------------------------------------------------------------------- */
 
 /* The values of Redis Cluster's specification and of its CLUSTER KEYSLOT. */
@@ -801,6 +839,7 @@ int main(void)
         cmocka_unit_test(after_a_crash_all_is_as_it_was_cut),
         cmocka_unit_test(encodings_are_those_of_redis),
         cmocka_unit_test(strings_written_in_parts_equal_plain_bytes),
+        cmocka_unit_test(a_flushed_string_with_holes_and_changes_is_read_by_one_walk_and_kept),
         cmocka_unit_test(slots_are_those_of_redis_cluster),
         cmocka_unit_test(renaming_and_copying_carry_value_and_deadline),
         cmocka_unit_test(databases_are_swapped_and_flushed_by_number),
