@@ -113,7 +113,8 @@ struct exec {
     uint64_t made, made_max;         /* bytes of replies and copies; room.h. made_max 0: no bound */
     uint64_t long_rows;              /* from so many on a read is long (long_read.h); 0: never */
     struct long_read *long_read;     /* it was: what is left for a worker */
-    uint64_t waiting_rows;           /* from so many on it waits for room instead; 0: never */
+    uint8_t full_kinds;              /* a bit for each enum long_kind that waits for room instead */
+    uint8_t awaited_kind;            /* it does: is_taken without a long_read */
     bool is_taken;                   /* it was long: the rest of this run is of no matter */
     bool is_in_worker;               /* this is that run, */
     uint64_t worker_us, worker_size; /* which has taken so long, for a reply of so many bytes */

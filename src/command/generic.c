@@ -40,26 +40,17 @@ static void unlink_keys(struct exec *x)
     del(x);
 }
 
-/* EXISTS key ...; a key named twice counts twice */
+/* EXISTS key ..., TOUCH key ...; a key named twice counts twice */
 static void exists(struct exec *x)
 {
     int64_t count = 0;
-    struct lookups keys = lookups_of_keys(x, x->arg_count - 1);
+    struct lookups keys = lookups_of_args(x);
     for (uint32_t i = 1; i < x->arg_count && lookups_go_on(x, &keys); i++) {
         struct object o;
         count += object_open(x->keyspace, x->db, x->args[i], &o);
         object_close(&o);
     }
     reply_int64(x, count);
-}
-
-/* TOUCH key ... */
-static void touch(struct exec *x)
-{
-    const uint64_t long_rows = x->long_rows;
-    x->long_rows = 0; /* a worker notes no uses */
-    exists(x);
-    x->long_rows = long_rows;
 }
 
 /* TYPE key */
@@ -570,7 +561,7 @@ const struct command generic_commands[] = {
      .acl = ACL_KEYSPACE, .group = "generic", .since = "2.8.0", .complexity = "O(1)",
      .summary = "Walks over the keys step by step.",
      .tips = "nondeterministic_output request_policy:special"},
-    {.name = "touch", .run = touch, .arity = -2, .flags = CMD_READ | CMD_FAST,
+    {.name = "touch", .run = exists, .arity = -2, .flags = CMD_READ | CMD_FAST,
      .keys = {KEY_RANGE(1, -1, 1, KEY_RO)},
      .acl = ACL_KEYSPACE, .group = "generic", .since = "3.2.1", .complexity = "O(N)",
      .summary = "Counts the keys that exist and notes that they were used.",

@@ -67,7 +67,8 @@ static bool is_long(const struct exec *x, uint64_t work)
 /* It is taken without a part. */
 static bool waits_for_room(struct exec *x, uint64_t work)
 {
-    return x->is_taken = x->waiting_rows > 0 && work >= x->waiting_rows;
+    x->awaited_kind = (uint8_t)long_kind_of(x->in_script, work, x->long_rows);
+    return x->is_taken = x->long_read == NULL && (x->full_kinds >> x->awaited_kind & 1) != 0;
 }
 
 static bool add_part(struct exec *x, uint64_t work, struct view *view)
@@ -177,6 +178,36 @@ struct lookups lookups_of_keys(const struct exec *x, uint64_t count)
     return l;
 }
 
+struct lookups lookups_of_args(const struct exec *x)
+{
+    struct lookups l = lookups_of_keys(x, x->arg_count - 1);
+    l.of_args = true;
+    return l;
+}
+
+/* A worker notes no uses. */
+static void note_uses(struct exec *x, uint64_t last_args)
+{
+    for (uint64_t i = x->arg_count - last_args; i < x->arg_count; i++)
+        object_note_use(x->keyspace, x->db, x->args[i]);
+}
+
+bool lookups_read_string(struct exec *x, struct lookups *l, uint64_t size)
+{
+    if (size <= OBJECT_WHOLE_STRING_MAX || l->bytes == UINT64_MAX)
+        return true;
+    l->bytes += size;
+    const uint64_t work = l->bytes / ROW_BYTES, done = x->arg_count - 1 - l->left;
+    if (!is_long(x, work))
+        return true;
+    l->bytes = UINT64_MAX;
+    x->is_taken = x->rehearsal != NULL;
+    if (!long_read_takes_unnamed(x, work / LOOKUP_ROWS * (done + l->left) / done + 1))
+        return true;
+    note_uses(x, l->left);
+    return false;
+}
+
 bool lookups_go_on(struct exec *x, struct lookups *l)
 {
     struct cache *cache = keyspace_cache(x->keyspace);
@@ -186,6 +217,8 @@ bool lookups_go_on(struct exec *x, struct lookups *l)
             long_read_takes_unnamed(x, l->left);
         else
             long_read_takes_lookups(x, LOOKUP_ROWS * l->left, 0);
+        if (x->is_taken && l->of_args)
+            note_uses(x, l->left);
     }
     if (l->left-- % KEYS_KEPT == 0 && l->of_keys && x->is_in_worker)
         cache_turn(cache); /* it is the worker's own */
@@ -198,12 +231,24 @@ void long_read_set_run(struct exec *x, void (*run)(struct exec *x))
         x->long_read->parts[x->long_read->count - 1]->run = run;
 }
 
-uint64_t long_read_rows_of_script(const struct exec *x)
+uint64_t long_read_rows_of_state(const struct exec *x)
 {
     struct cache_stats stats;
     cache_stats(keyspace_cache(x->keyspace), &stats);
     const uint64_t copied = stats.dirty_rows + (stats.dirty_bytes + stats.frozen_bytes) / ROW_BYTES;
     return MAX(x->long_rows, copied - MIN(copied, DIRTY_ROWS));
+}
+
+bool long_read_takes_state(struct exec *x, uint64_t rows)
+{
+    if (!is_long(x, rows) || waits_for_room(x, rows))
+        return x->is_taken;
+    return add_part(x, rows, view_open_state(x->keyspace));
+}
+
+bool long_read_has_one_part_left(const struct long_read *r)
+{
+    return r->count == PARTS_MAX - 1;
 }
 
 void long_read_set_task(struct long_read *r, struct long_task *task)
@@ -214,6 +259,11 @@ void long_read_set_task(struct long_read *r, struct long_task *task)
 struct long_task *long_read_task(const struct long_read *r)
 {
     return r->task;
+}
+
+bool long_read_is_script(const struct long_read *r)
+{
+    return r->task != NULL && !r->is_transaction;
 }
 
 uint64_t long_read_work(const struct long_read *r)
@@ -259,6 +309,11 @@ bool long_read_goes_on(const struct exec *x)
     return !r->is_given_up;
 }
 
+static bool is_task(const struct part *p)
+{
+    return p->read->task != NULL && p == p->read->parts[p->read->count - 1];
+}
+
 static void run_part(struct part *p, const struct long_read_worker *w)
 {
     struct exec *x = &p->exec;
@@ -269,7 +324,7 @@ static void run_part(struct part *p, const struct long_read_worker *w)
     x->reply.size_max = p->read->reply.size_max;
     x->arena = &arena;
     x->keyspace = view_enter(p->view);
-    if (p->read->task != NULL)
+    if (is_task(p))
         p->read->task->run(p->read->task, x);
     else
         p->run(x);
@@ -309,7 +364,7 @@ void long_read_tell_parts(struct long_read *r, const struct exec_host *host, voi
 {
     if (!r->is_transaction || client == NULL || host->ran == NULL)
         return;
-    for (uint32_t i = 0; i < r->count; i++) {
+    for (uint32_t i = 0; i < r->count && !is_task(r->parts[i]); i++) {
         r->parts[i]->exec.client = client;
         host->ran(context, &r->parts[i]->exec);
     }

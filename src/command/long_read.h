@@ -5,7 +5,8 @@
  *     data loop:  its reply is delivered
  *
  * In a transaction of reads each such command has its own view, all of one moment, and its reply is
- * put between those of the others. A command of a script takes its whole script along
+ * put between those of the others; many commands that read much together share one
+ * (machine/transaction_long.c). A command of a script takes its whole script along
  * (machine/script_long.c). No command that all nodes run is long.
  * It may use its arguments, the settings, chance and its keys, but not the host. */
 
@@ -17,8 +18,21 @@
 #define LONG_READ_ROWS 16384              /* some 4 ms from the store */
 #define LONG_READ_BYTES ((size_t)4 << 20) /* take as long */
 
+#define LONG_READ_HUGE_TIMES 16
+
 struct long_read;
 struct object;
+
+/* Each kind has its own workers. However many clients run KEYS, a large value finds one. */
+enum long_kind { LONG_PLAIN, LONG_HUGE, LONG_SCRIPT, LONG_KINDS };
+
+/* rows_min: from which on a read is long. */
+static inline enum long_kind long_kind_of(bool is_script, uint64_t work, uint64_t rows_min)
+{
+    if (is_script)
+        return LONG_SCRIPT;
+    return work < LONG_READ_HUGE_TIMES * rows_min ? LONG_PLAIN : LONG_HUGE;
+}
 
 /* For commands, with all their keys opened, before they read so many rows of so many bytes.
  * true: a worker takes over. The command ends, and what it has replied is dropped; it is told the
@@ -43,26 +57,34 @@ static inline bool long_read_takes_rest(struct exec *x, const struct object *o, 
  * loop, whose cache mostly has them; a worker takes over if it lacks some and many are left. */
 struct lookups {
     uint64_t left;
+    uint64_t bytes;  /* of large strings so far */
     uint64_t misses; /* cache_misses() from which on a worker is asked; UINT64_MAX: no more */
-    bool of_keys;
+    bool of_keys, of_args;
 };
+struct lookups lookups_of_args(const struct exec *x); /* each of them is a key */
 struct lookups lookups_of_keys(const struct exec *x, uint64_t count);
 struct lookups lookups_of_elements(const struct exec *x, uint64_t count);
+/* For a string of size bytes that one of them has found, before it is read. */
+bool lookups_read_string(struct exec *x, struct lookups *l, uint64_t size);
 /* Before each; of keys: while none is open. false: the command may end with any reply. */
 bool lookups_go_on(struct exec *x, struct lookups *l);
 
 /* After it was taken, for a command that the host answers: what the worker runs in its place. */
 void long_read_set_run(struct exec *x, void (*run)(struct exec *x));
 
-/* From so many rows on the script x is long: it is worth a view of the whole state. */
-uint64_t long_read_rows_of_script(const struct exec *x);
-/* What the worker runs for a script; freed with its read. */
+/* From so many rows on x is worth a view of the whole state. */
+uint64_t long_read_rows_of_state(const struct exec *x);
+/* As long_read_takes(), on such a view. */
+bool long_read_takes_state(struct exec *x, uint64_t rows);
+bool long_read_has_one_part_left(const struct long_read *r);
+/* What the worker runs for the last part, of a script or transaction; freed with its read. */
 struct long_task {
     void (*run)(struct long_task *task, struct exec *x);
     void (*free)(struct long_task *task);
 };
 void long_read_set_task(struct long_read *r, struct long_task *task);
-struct long_task *long_read_task(const struct long_read *r); /* NULL: it is no script */
+struct long_task *long_read_task(const struct long_read *r); /* or NULL */
+bool long_read_is_script(const struct long_read *r);         /* after long_read_detach() */
 /* The estimate by which it was taken, in rows; bytes count as in LONG_READ_BYTES. */
 uint64_t long_read_work(const struct long_read *r);
 /* Only its command and arguments may be looked at. */

@@ -205,15 +205,15 @@ static void getex(struct exec *x)
 /* MGET key ...; null for what is no string */
 static void mget(struct exec *x)
 {
-    struct lookups keys = lookups_of_keys(x, x->arg_count - 1);
+    struct lookups keys = lookups_of_args(x);
     reply_array(x, x->arg_count - 1);
     for (uint32_t i = 1; i < x->arg_count && !room_is_over(x) && lookups_go_on(x, &keys); i++) {
         struct object o;
         object_open(x->keyspace, x->db, x->args[i], &o);
-        if (o.type == TYPE_STRING)
-            reply_bulk(x, object_string(&o));
-        else
+        if (o.type != TYPE_STRING)
             reply_null(x);
+        else if (lookups_read_string(x, &keys, object_string_size(&o)))
+            reply_bulk(x, object_string(&o));
         object_close(&o);
     }
 }

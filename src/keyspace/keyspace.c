@@ -374,10 +374,9 @@ struct key_lookups keyspace_lookups(const struct keyspace *k)
     return k->lookups;
 }
 
-void keyspace_add_lookups(struct keyspace *k, struct key_lookups more)
+void keyspace_set_lookups(struct keyspace *k, struct key_lookups lookups)
 {
-    k->lookups.hits += more.hits;
-    k->lookups.misses += more.misses;
+    k->lookups = lookups;
 }
 
 void keyspace_set_touched(struct keyspace *k, uint64_t touched)

@@ -116,7 +116,7 @@ struct key_lookups {
 void keyspace_count_lookups(struct keyspace *k, bool counts);
 void keyspace_count_lookup(struct keyspace *k, bool is_there);
 struct key_lookups keyspace_lookups(const struct keyspace *k);
-void keyspace_add_lookups(struct keyspace *k, struct key_lookups more); /* of a view */
+void keyspace_set_lookups(struct keyspace *k, struct key_lookups lookups);
 
 /* cache_turn(), and frees what large requests have left. No object may be open. */
 void keyspace_turn(struct keyspace *k);

@@ -181,6 +181,16 @@ bool object_open_due(struct keyspace *k, uint32_t db, struct bytes name, struct 
     return true;
 }
 
+void object_note_use(struct keyspace *k, uint32_t db, struct bytes name)
+{
+    struct object o;
+    if (!k->notes_use)
+        return;
+    begin(k, db, name, &o);
+    note_use(&o);
+    object_close(&o);
+}
+
 bool object_open_some(struct keyspace *k, uint32_t db, struct bytes name, uint32_t *left,
                       struct object *o)
 {

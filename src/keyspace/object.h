@@ -97,8 +97,10 @@ struct object {
  * and the fields of a hash that are due, told by keyspace_take_expired() (expire.h); a reader does
  * not see them. Close every opened object, found or not. */
 bool object_open(struct keyspace *k, uint32_t db, struct bytes name, struct object *o);
-/* The same of the key that the cursor just gave, to be closed before its next step. For a reader
- * the row is not read again, and not kept. */
+/* The key counts as used if opening it would, but is not looked up: also if there is none. */
+void object_note_use(struct keyspace *k, uint32_t db, struct bytes name);
+/* As object_open(), of the key that the cursor just gave, to be closed before its next step. For a
+ * reader the row is not read again, and not kept. */
 bool object_open_walked(const struct key_cursor *cursor, struct bytes name, struct object *o);
 
 /* Opens a key that memory has and whose elements or chunks are rows; false: it is no such, and

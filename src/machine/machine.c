@@ -340,11 +340,11 @@ static void read_request(struct machine *m, const struct read_run *run, struct e
     x->client = run->client;
     x->block = block;
     x->long_rows = reply_is_wanted(x) ? run->long_rows : 0;
+    x->full_kinds = run->full_kinds;
     if (run->request->kind == REQ_EXEC) {
         transaction_exec(m, x, run->request);
     } else {
         CHECK(run->request->kind == REQ_COMMAND);
-        x->waiting_rows = run->waiting_rows;
         exec_command(m, x, run->request);
     }
 }
@@ -354,6 +354,7 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
     const uint64_t clock_ms = keyspace_applied(m->keyspace).clock_ms;
     const uint64_t now_ms = run->judge_by_log ? clock_ms : MAX(run->now_ms, clock_ms);
     const size_t out_size = run->reply->out == NULL ? 0 : run->reply->out->size;
+    const struct key_lookups lookups = keyspace_lookups(m->keyspace);
     struct exec x;
     struct wish block = {0};
     m->wants = READ_DONE;
@@ -367,6 +368,7 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
     import_source_end(m, run->request);
     const bool met_due = !run->judge_by_log && keyspace_met_due(m->keyspace, run->names);
     keyspace_read_end(m->keyspace);
+    run->awaited_kind = x.awaited_kind;
     if (!met_due && x.is_taken && x.long_read == NULL)
         m->wants = READ_WANTS_ROOM;
     else if (!met_due && block.waits)
@@ -375,6 +377,7 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
     arena_reset(&m->arena);
     if (met_due || m->wants != READ_DONE) { /* nothing was said */
         long_read_free(x.long_read);
+        keyspace_set_lookups(m->keyspace, lookups); /* it runs again */
         if (run->reply->out != NULL)
             buf_truncate(run->reply->out, out_size);
         return m->wants != READ_DONE ? m->wants : READ_MET_DUE;

@@ -89,7 +89,7 @@ enum read_result {
  * READ_WANTS_SOURCE: the source of an EVAL is not stored yet: it is to run behind what stores it
  * (machine_script_store()), for whoever sees its reply may use its sha. Only where may_store.
  * READ_IS_LONG: nothing was replied, long_read is the caller's. Only where long_rows is not 0.
- * READ_WANTS_ROOM: nothing was replied, it is a command of waiting_rows or more. */
+ * READ_WANTS_ROOM: nothing was replied, it is long, and its kind is among full_kinds. */
 struct waiter;
 struct read_run {
     const struct request *request;
@@ -100,7 +100,8 @@ struct read_run {
     void *client;
     struct buf *names;
     uint64_t long_rows;          /* exec.long_rows */
-    uint64_t waiting_rows;       /* exec.waiting_rows */
+    uint8_t full_kinds;          /* exec.full_kinds */
+    uint8_t awaited_kind;        /* out, READ_WANTS_ROOM */
     uint32_t rehearsal;          /* its cold_walks.number; 0: it had none */
     struct long_read *long_read; /* out, READ_IS_LONG */
     struct waiter *reader; /* out, READ_WAITS */

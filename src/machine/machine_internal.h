@@ -211,6 +211,17 @@ struct script_engine *script_engine_of(struct machine *m);
 /* A whole EXEC in x: compares its watches, runs its commands. */
 void transaction_exec(struct machine *m, struct exec *x, const struct request *r);
 
+/* --- transaction_long.c ----------------------------------------------------------------------- */
+
+struct transaction_exit {
+    uint64_t work;  /* cache_store_work() at the beginning */
+    uint32_t first; /* argument from which on a worker can run all; 0: not known yet */
+};
+struct transaction_exit transaction_exit_begin(const struct exec *x, const struct request *r);
+/* Before each command, r->args[next]. true: x->is_taken, for that and all behind it. */
+bool transaction_leaves_before(struct exec *x, const struct request *r, uint32_t next,
+                               struct transaction_exit *way);
+
 /* --- parts.c ---------------------------------------------------------------------------------- */
 
 /* A part arrived: stages it; at the last one the whole request runs. */

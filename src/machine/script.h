@@ -123,7 +123,8 @@ void script_rehearse_call(struct script_run *run, const struct bytes *args, uint
 void script_allow_leaving(struct script_run *run); /* sets leaves_at, before it runs */
 /* Before each command. true: x->is_taken; else the command may yet come to that. */
 bool script_leaves_before(struct script_run *run, struct exec *x);
-void script_leave(struct script_run *run, struct long_read *read); /* of that command */
+/* read: of that command; NULL: the script waits for room. */
+void script_leave(struct script_run *run, struct long_read *read);
 bool script_needs_loop(const struct command *c); /* of one that does not write */
 
 /* --- script_function.c ------------------------------------------------------------------------ */

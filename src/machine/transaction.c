@@ -53,8 +53,10 @@ static bool is_out_of_memory(struct machine *m, struct exec *x, const struct req
 
 static void run_commands(struct machine *m, struct exec *x, const struct request *r)
 {
+    struct transaction_exit way = transaction_exit_begin(x, r);
+    bool has_left = false;
     reply_array(x, r->arg_count - 1);
-    for (uint32_t i = 1; i < r->arg_count; i++) {
+    for (uint32_t i = 1; i < r->arg_count && !has_left; i++) {
         struct request command;
         if (!exec_decode_command(r->args[i], &m->arena, &command))
             panic("command %u of a committed transaction is malformed", i);
@@ -62,7 +64,11 @@ static void run_commands(struct machine *m, struct exec *x, const struct request
         acl_refresh(m->acl, m->keyspace);
         const struct reply before = x->reply;
         const size_t size = before.out == NULL ? 0 : before.out->size;
-        exec_command(m, x, &command);
+        has_left = transaction_leaves_before(x, r, i, &way);
+        if (!has_left)
+            exec_command(m, x, &command);
+        if (x->is_taken && x->long_read == NULL) /* all of it waits for room */
+            return;
         if (x->is_taken)
             long_read_leave_out(x, &before, size);
         else if (x->client != NULL && x->host->ran != NULL)

@@ -269,7 +269,7 @@ static void reply_end(void *context, uint64_t batch, uint32_t ordinal, const str
 static uint64_t long_rows(void *context, uint32_t ordinal)
 {
     const struct shard *s = context;
-    return long_reads_rows(s, batch_record(s->applying, ordinal - 1)->slot);
+    return long_reads_rows(s, batch_record(s->applying, ordinal - 1)->slot, false);
 }
 
 static void is_long(void *context, uint32_t ordinal, struct long_read *read)

@@ -7,7 +7,7 @@
  *
  * So no connection sees a later state before an earlier one (§3.10), and none waits for another's
  * rows. Reads that take long to run go the same way, and their connections take turns. So do
- * huge reads for which there is no room yet (long_reads.c). */
+ * long reads for which there is no room yet (long_reads.c). */
 
 #include "node/shard_internal.h"
 
@@ -145,7 +145,7 @@ void cold_line_up(struct shard *s, struct batch *b)
 }
 
 void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
-                     struct record *record)
+                     struct record *record, enum long_kind kind)
 {
     struct batch *cold = cold_hold(s, record->slot->owner);
     if (cold != b)
@@ -154,7 +154,7 @@ void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
     cold->waits_for_room = true;
     cold->tries = FETCH_PASSES; /* or others would take the room while it fetches again */
     queue_remove(&cold->node);
-    queue_push_back(&s->cold_for_room, &cold->node);
+    queue_push_back(&s->cold_for_room[kind], &cold->node);
 }
 
 /* Before all others, so that the room is its own. */
@@ -178,21 +178,25 @@ void cold_forgotten(struct shard *s, const void *owner)
         resume(s, b);
 }
 
-static bool may_resume(const struct shard *s)
+static struct batch *next_with_room(const struct shard *s)
 {
-    return !queue_is_empty(&s->cold_for_room) && long_reads_have_room(s);
+    for (enum long_kind kind = 0; kind < LONG_KINDS; kind++)
+        if (!queue_is_empty(&s->cold_for_room[kind]) && long_reads_have_room(s, kind))
+            return batch_at(queue_first(&s->cold_for_room[kind]));
+    return NULL;
 }
 
 bool cold_has_next(const struct shard *s)
 {
-    return !queue_is_empty(&s->cold_ready) || may_resume(s);
+    return !queue_is_empty(&s->cold_ready) || next_with_room(s) != NULL;
 }
 
 struct batch *cold_next(struct shard *s)
 {
     struct queue_node *node;
-    if (may_resume(s))
-        resume(s, batch_at(queue_first(&s->cold_for_room)));
+    struct batch *const resumed = next_with_room(s);
+    if (resumed != NULL)
+        resume(s, resumed);
     while ((node = queue_first(&s->cold_ready)) != NULL) {
         struct batch *b = container_of(node, struct batch, node);
         if (b->missing_rows == 0)
@@ -203,11 +207,17 @@ struct batch *cold_next(struct shard *s)
     return NULL;
 }
 
+static void free_batches(struct shard *s, const struct queue *q)
+{
+    while (!queue_is_empty(q))
+        batch_free(&s->read_pool, batch_at(queue_first(q)));
+}
+
 void cold_free_all(struct shard *s)
 {
-    struct queue_node *node;
-    while ((node = queue_first(&s->cold)) != NULL || (node = queue_first(&s->cold_ready)) != NULL ||
-           (node = queue_first(&s->cold_for_room)) != NULL)
-        batch_free(&s->read_pool, container_of(node, struct batch, node));
+    free_batches(s, &s->cold);
+    free_batches(s, &s->cold_ready);
+    for (int kind = 0; kind < LONG_KINDS; kind++)
+        free_batches(s, &s->cold_for_room[kind]);
     s->cold_count = 0;
 }

@@ -11,9 +11,17 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#define LONG_READS_MAX 64 /* each holds a view; as many more if they are huge, else none */
-#define HUGE_READS_MAX 4  /* their threads: a further one would only hold its view meanwhile */
-#define HUGE_TIMES 16     /* the least work of a long read */
+/* Each holds a view. Of reads that cannot wait for room as many more are taken if they are huge. */
+#define LONG_READS_MAX 64
+
+static const struct {
+    enum worker worker;
+    uint32_t room; /* keeps its threads at work; further reads would only hold their views */
+} kinds[LONG_KINDS] = {
+    [LONG_PLAIN] = {WORKER_LONG, 4 * LONG_READERS},
+    [LONG_HUGE] = {WORKER_HUGE, LONG_READERS},
+    [LONG_SCRIPT] = {WORKER_SCRIPT, 4 * LONG_READERS},
+};
 
 struct long_job {
     struct queue_node node; /* of shard.long_reads */
@@ -24,7 +32,7 @@ struct long_job {
     struct batch *later;        /* reads of its connection; NULL: they wait no more */
     struct shard_script script; /* exec NULL: it is none */
     struct buf request;         /* a script's */
-    enum worker worker;
+    enum long_kind kind;
     const char *error; /* not NULL: its reply, whatever the worker makes */
     atomic_bool is_unwanted;
     bool has_run;
@@ -61,7 +69,7 @@ static void release_later(struct long_job *j)
 static void job_free(struct long_job *j)
 {
     j->shard->long_count--;
-    j->shard->huge_count -= j->worker == WORKER_HUGE;
+    j->shard->long_counts[j->kind]--;
     queue_remove(&j->node);
     long_read_free(j->read);
     buf_clear(&j->request);
@@ -102,31 +110,29 @@ static uint64_t rows_min(const struct shard *s)
     return s->o.long_read_rows > 0 ? s->o.long_read_rows : LONG_READ_ROWS;
 }
 
-uint64_t long_reads_huge_rows(const struct shard *s)
+bool long_reads_have_room(const struct shard *s, enum long_kind kind)
 {
-    return HUGE_TIMES * rows_min(s);
+    /* Others may hold their views for minutes: a plain read waits only for its like. */
+    const uint32_t views = kind == LONG_PLAIN ? s->long_counts[kind] : s->long_count;
+    return s->long_counts[kind] < kinds[kind].room && s->install.step == INSTALL_NONE &&
+           (views == 0 || cache_has_room_for_a_view(s->cache));
 }
 
-bool long_reads_have_room(const struct shard *s)
+uint8_t long_reads_full_kinds(const struct shard *s)
 {
-    return s->huge_count < HUGE_READS_MAX && s->long_count < 2 * LONG_READS_MAX &&
-           s->install.step == INSTALL_NONE &&
-           (s->long_count == 0 || cache_has_room_for_a_view(s->cache));
+    uint8_t full = 0;
+    for (enum long_kind kind = 0; s->long_count > 0 && kind < LONG_KINDS; kind++)
+        full |= (uint8_t)(!long_reads_have_room(s, kind) << kind);
+    return full;
 }
 
-/* However many clients run KEYS, the GET of a large value finds a thread. */
-static enum worker worker_of(const struct shard *s, const struct long_read *read)
+uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot, bool may_wait)
 {
-    if (long_read_task(read) != NULL)
-        return WORKER_SCRIPT;
-    return long_read_work(read) < long_reads_huge_rows(s) ? WORKER_LONG : WORKER_HUGE;
-}
-
-uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot)
-{
-    if (slot->is_urgent || s->long_count == 2 * LONG_READS_MAX || s->install.step != INSTALL_NONE)
+    if (slot->is_urgent || s->install.step != INSTALL_NONE)
         return 0;
-    return s->long_count < LONG_READS_MAX ? rows_min(s) : long_reads_huge_rows(s);
+    if (may_wait || s->long_count < LONG_READS_MAX)
+        return rows_min(s);
+    return s->long_count < 2 * LONG_READS_MAX ? LONG_READ_HUGE_TIMES * rows_min(s) : 0;
 }
 
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
@@ -142,9 +148,9 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     j->job = (struct job){.work = work, .done = done};
     j->shard = s;
     j->read = read;
-    j->worker = worker_of(s, read);
+    j->kind = long_kind_of(long_read_is_script(read), long_read_work(read), rows_min(s));
     j->later = cold_hold(s, record->slot->owner);
-    if (long_read_task(read) != NULL) {
+    if (j->kind == LONG_SCRIPT) {
         request_encode(&j->request, request);
         j->script = (struct shard_script){
             .exec = long_read_first(read), .owner = record->slot->owner, .since_us = now_us(j)};
@@ -152,8 +158,8 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     record_move(&j->record, record);
     queue_push_back(&s->long_reads, &j->node);
     s->long_count++;
-    s->huge_count += j->worker == WORKER_HUGE;
-    s->o.workers.submit(s->o.workers.context, j->worker, &j->job);
+    s->long_counts[j->kind]++;
+    s->o.workers.submit(s->o.workers.context, kinds[j->kind].worker, &j->job);
 }
 
 struct shard_script *shard_next_script(struct shard *s, struct shard_script *before)

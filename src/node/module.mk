@@ -49,6 +49,12 @@ tests_unit_test_long_script_SOURCES = tests/unit/test_long_script.c tests/unit/c
 tests_unit_test_long_script_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_long_script_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/test_long_reads
+tests_unit_test_long_reads_SOURCES = tests/unit/test_long_reads.c tests/unit/cold_world.h \
+	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
+tests_unit_test_long_reads_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_long_reads_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/test_read_ahead
 tests_unit_test_read_ahead_SOURCES = tests/unit/test_read_ahead.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h

@@ -132,6 +132,8 @@ enum worker {
     WORKERS
 };
 
+#define LONG_READERS 4 /* threads of WORKER_LONG, and of WORKER_HUGE */
+
 /* work runs in the worker's thread, then done in the loop of the half that submitted it. The job
  * stays where it is until done; a worker runs its jobs one after the other, but for
  * WORKER_LONG and those behind it. */

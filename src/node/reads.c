@@ -345,11 +345,11 @@ static void store_source(struct shard *s, const struct request *r)
 enum outcome {
     TAKEN,
     WAITS_FOR_ENTRY, /* wait_for_expiry(), store_source() */
-    WAITS_FOR_ROOM,  /* long_reads_have_room() */
+    WAITS_FOR_ROOM,  /* cold_await_room() */
 };
 
-static enum outcome run_read(struct shard *s, const struct request *r, struct record *record,
-                             uint64_t clock_ms, enum run_mode mode)
+static enum outcome run_read(struct shard *s, struct batch *b, const struct request *r,
+                             struct record *record, enum run_mode mode)
 {
     const struct shard_host *host = s->o.host;
     struct reply_slot *slot = record->slot;
@@ -364,29 +364,32 @@ static enum outcome run_read(struct shard *s, const struct request *r, struct re
         return TAKEN;
     }
     host->reply_begin(s->o.context, slot, &reply, &client);
+    /* Reads that have waited with it would not wait again. */
+    const bool holds_later = mode == RUN_READY || slot->is_last;
+    const bool may_wait = holds_later && slot->owner != NULL;
     struct read_run run = {
         .request = r,
-        .now_ms = clock_ms,
+        .now_ms = b->clock_ms,
         .judge_by_log = mode != RUN_READY,
         .may_store = mode != RUN_STALE && s->space == SPACE_PLENTY,
-        /* Reads that have waited with it would not wait again. */
-        .may_come_back = !record->came_back && (mode == RUN_READY || slot->is_last),
+        .may_come_back = !record->came_back && holds_later,
         .reply = &reply,
         .client = client,
         .names = &s->names,
-        .long_rows = mode == RUN_STALE ? 0 : long_reads_rows(s, slot),
+        .long_rows = mode == RUN_STALE ? 0 : long_reads_rows(s, slot, may_wait),
+        .full_kinds = may_wait ? long_reads_full_kinds(s) : 0,
         .rehearsal = record->rehearsal,
     };
-    if (mode == RUN_READY && slot->owner != NULL && !long_reads_have_room(s))
-        run.waiting_rows = long_reads_huge_rows(s);
     const enum read_result result = machine_read(s->machine, &run);
     const bool waits_for_source = result == READ_WANTS_SOURCE && mode == RUN_READY;
     if (waits_for_source)
         store_source(s, r);
     if (result == READ_MET_DUE || waits_for_source)
         return WAITS_FOR_ENTRY;
-    if (result == READ_WANTS_ROOM)
+    if (result == READ_WANTS_ROOM) {
+        cold_await_room(s, b, r, record, run.awaited_kind);
         return WAITS_FOR_ROOM;
+    }
     if (result == READ_WANTS_LOG || result == READ_WANTS_SOURCE) {
         move_to_log(s, *r, record);
         return TAKEN;
@@ -437,14 +440,10 @@ static bool run_batch(struct shard *s, struct batch *b, enum run_mode mode, stru
         const bool follows = mode == RUN_READY && must_follow(s, record->slot->owner);
         if (follows && s->space == SPACE_PLENTY && machine_script_is_new(s->machine, &r))
             store_source(s, &r); /* with those before it, not one behind the other */
-        const enum outcome outcome =
-            follows ? WAITS_FOR_ENTRY : run_read(s, &r, record, b->clock_ms, mode);
+        const enum outcome outcome = follows ? WAITS_FOR_ENTRY : run_read(s, b, &r, record, mode);
         if (outcome == WAITS_FOR_ENTRY)
             defer(s, &later, &r, record);
-        if (outcome != WAITS_FOR_ROOM)
-            continue;
-        cold_await_room(s, b, &r, record);
-        if (b->is_cold) {
+        if (outcome == WAITS_FOR_ROOM && b->is_cold) {
             b->position = b->requests.size - left.size;
             b->asked = --b->done;
             break;

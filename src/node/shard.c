@@ -46,7 +46,8 @@ static struct shard *shard_new(const struct shard_options *options)
     queue_init(&s->read_again);
     queue_init(&s->cold);
     queue_init(&s->cold_ready);
-    queue_init(&s->cold_for_room);
+    for (int kind = 0; kind < LONG_KINDS; kind++)
+        queue_init(&s->cold_for_room[kind]);
     queue_init(&s->long_reads);
     queue_init(&s->rehearsals.busy);
     queue_init(&s->preparations.all);

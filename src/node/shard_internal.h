@@ -4,6 +4,7 @@
 #define NODE_SHARD_INTERNAL_H
 
 #include "base/heap.h"
+#include "command/long_read.h"
 #include "keyspace/expire.h"
 #include "keyspace/graveyard.h"
 #include "keyspace/keyspace.h"
@@ -245,13 +246,13 @@ struct shard {
     struct preparations preparations;
     /* cold.c */
     struct queue cold, cold_ready; /* struct batch, a connection's each: waits for rows; may run */
-    struct queue cold_for_room;    /* the same: waits for long_reads_have_room() */
+    struct queue cold_for_room[LONG_KINDS]; /* the same: waits for long_reads_have_room() */
     struct batch *cold_of[COLD_CHAINS]; /* all, by connection */
     uint32_t cold_count;
 
     /* long_reads.c */
     struct queue long_reads;
-    uint32_t long_count, huge_count; /* all; those in WORKER_HUGE */
+    uint32_t long_count, long_counts[LONG_KINDS];
 
     /* expiry.c */
     bool expiry_proposed;
@@ -471,7 +472,7 @@ struct batch *cold_hold(struct shard *s, const void *owner);
 /* The read r of b, and later ones of its connection, wait until long reads have room. It stays
  * at the head of b if that is cold itself. */
 void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
-                     struct record *record);
+                     struct record *record, enum long_kind kind);
 bool cold_has_next(const struct shard *s);
 void cold_forgotten(struct shard *s, const void *owner); /* that connection has ended */
 void cold_line_up(struct shard *s, struct batch *b); /* it lacks no rows: behind the others */
@@ -481,10 +482,10 @@ void cold_free_all(struct shard *s);
 
 /* --- long_reads.c ----------------------------------------------------------------------------- */
 
-uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot); /* exec.long_rows */
-/* For one more huge read. Without it such reads wait, where they can. */
-bool long_reads_have_room(const struct shard *s);
-uint64_t long_reads_huge_rows(const struct shard *s);
+/* exec.long_rows. may_wait: for room. */
+uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot, bool may_wait);
+bool long_reads_have_room(const struct shard *s, enum long_kind kind); /* for one more */
+uint8_t long_reads_full_kinds(const struct shard *s);                  /* exec.full_kinds */
 /* Takes over read and record. request: needed if it may come back. */
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
                       const struct request *request);

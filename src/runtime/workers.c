@@ -21,7 +21,6 @@
 #define FULL_WAIT_NS 200000
 #define PAUSE_US_MAX 20000 /* at once: so long a pause may outlast the order to stop */
 #define RUN_AT_ONCE 32
-#define LONG_READERS 4   /* and as many for huge reads */
 #define SCRIPT_RUNNERS 2 /* each may take script-memory-max */
 #define READERS 16       /* what a disk is fast with */
 #define LANES 4

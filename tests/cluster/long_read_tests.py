@@ -190,17 +190,18 @@ def large_values_are_read_beside_any_number_of_walks() -> None:
 
 
 def very_many_cold_keys_or_elements_are_looked_up_by_a_worker() -> None:
-    """The readers fetch the first 39,000 or so."""
-    with Cluster(1, namespaces=False, options=["--cache-size", "4mb"]) as cluster:
+    """They are more than the cache holds."""
+    with Cluster(1, namespaces=False, options=["--cache-size", "512kb"]) as cluster:
         cluster.form()
-        node, numbers = cluster.nodes[0], range(44000)
+        node, numbers, m = cluster.nodes[0], range(12000), "m" * 100
         client = Client(node.address)
         client.call("DEBUG", "POPULATE", len(numbers) - 9, "key", 200)
-        client.call("HSET", "hash", *(word for number in numbers[9:] for word in (number, -number)))
-        client.call("SADD", "set", *("m%d" % number for number in numbers if number % 100))
-        client.call("ZADD", "zset", *(word for number in numbers[9:] for word in (number, "m%d" % number)))
+        client.call("HSET", "hash", *(word for number in numbers[9:] for word in (m + str(number), -number)))
+        client.call("SADD", "set", *(m + str(number) for number in numbers if number % 100))
+        client.call("ZADD", "zset", *(word for number in numbers[9:] for word in (number, m + str(number))))
         client.call("SET", "new", 1)
-        for command, prefix in (("MGET", "key:"), ("EXISTS", "key:"), ("HMGET hash", ""), ("SMISMEMBER set", "m"), ("ZMSCORE zset", "m")):
+        for command, prefix in (("MGET", "key:"), ("EXISTS", "key:"), ("TOUCH", "key:"), ("HMGET hash", m), ("SMISMEMBER set", m),
+                                ("ZMSCORE zset", m)):
             read = " ".join([command, *(prefix + str(number) for number in numbers)])
             want = send_at_once(client, "MULTI, %s, DEL none, EXEC" % read)[-1][0]
             for text, replies in ((read, [want]), ("MULTI, %s, GET new, EXEC" % read, [b"OK", b"QUEUED", b"QUEUED", [want, b"1"]])):
@@ -210,6 +211,19 @@ def very_many_cold_keys_or_elements_are_looked_up_by_a_worker() -> None:
                 assert worker_ns(node) > before, text[:30]
             assert send_at_once(client, "DEL none, %s, DEL none" % read) == [0, want, 0], command
         cluster.check_logs()
+
+
+def keys_that_a_worker_reads_count_as_used() -> None:
+    with Cluster(1, namespaces=False, options=["--cache-size", "4mb"]) as cluster:
+        cluster.form()
+        node, names = cluster.nodes[0], ["key:%d" % number for number in range(100)]
+        node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu", "lfu-log-factor", 0, "lfu-decay-time", 0)
+        node.call("DEBUG", "POPULATE", len(names), "key", 200000)
+        node.call("SAVE")
+        before, uses = worker_ns(node), [node.call("OBJECT", "FREQ", name) for name in names]
+        assert all(value.startswith(b"value:%d" % i) for i, value in enumerate(node.call("MGET", *names)))
+        assert worker_ns(node) > before
+        assert [node.call("OBJECT", "FREQ", name) for name in names] == [count + 1 for count in uses]
 
 
 def a_reply_that_took_long_to_make_can_be_read() -> None:
@@ -251,4 +265,5 @@ def a_worker_lists_the_keys_of_a_large_slot() -> None:
 TESTS = [large_values_are_read_beside_any_number_of_walks, very_many_cold_keys_or_elements_are_looked_up_by_a_worker,
          a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients,
          long_reads_leave_the_loop_between_writes_in_transactions_and_with_tracking,
-         a_walk_that_nobody_waits_for_ends, a_reply_that_took_long_to_make_can_be_read, a_worker_lists_the_keys_of_a_large_slot]
+         a_walk_that_nobody_waits_for_ends, a_reply_that_took_long_to_make_can_be_read, a_worker_lists_the_keys_of_a_large_slot,
+         keys_that_a_worker_reads_count_as_used]

@@ -1,0 +1,237 @@
+/* test_long_reads.c -- long reads wait for room by their kind; transactions and look-ups of many
+ * keys leave the data loop when they have read much. */
+
+#include "test.h"
+
+#include <stdio.h>
+
+#include "cold_world.h"
+
+#include "machine/entry.h"
+#include "node/shard_internal.h"
+
+#define LONG_ROWS 100
+#define KEYS 200
+#define LARGE_BYTES 70000 /* in chunks */
+#define ROOM 16
+#define CLIENTS 100
+
+static void set_large(struct sw_world *w, struct bytes key)
+{
+    static uint8_t value[LARGE_BYTES];
+    const struct bytes args[] = {BYTES("SET"), key, bytes_of(value, sizeof(value))};
+    const struct request set = {.kind = REQ_COMMAND, .args = args, .arg_count = ARRAY_COUNT(args)};
+    assert_true(shard_write(w->shard, &set, NULL));
+}
+
+/* Only the store has rows: k0 to k199 are 1, the list l has 600 elements, a and b are large. */
+static void begin(struct sw_world *w)
+{
+    char text[64];
+    sw_init(w, 8 << 20, 64);
+    w->options.always_fetch = true;
+    w->options.long_read_rows = LONG_ROWS;
+    sw_lead(w);
+    for (int i = 0; i < KEYS; i++) {
+        snprintf(text, sizeof(text), "SET k%d 1", i);
+        sw_write(w, NULL, text);
+        sw_write(w, NULL, "RPUSH l e e e");
+    }
+    set_large(w, BYTES("a"));
+    set_large(w, BYTES("b"));
+    forget_rows(w);
+}
+
+static void end(struct sw_world *w, struct sw_request *requests, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        sw_request_clear(&requests[i]);
+    sw_clear(w);
+}
+
+/* Rows and rehearsals come; jobs of long reads stay where they are. */
+static void run_readers(struct sw_world *w)
+{
+    for (turns(w); w->fetch_count > w->shard->long_count; turns(w))
+        for (uint32_t i = w->fetch_count; i-- > 0;)
+            if (w->fetches[i]->place > 0)
+                sw_fetch(w, i);
+}
+
+/* A transaction of the first command and so many times the other, then the last unless NULL. */
+static void read_exec(struct sw_world *w, struct sw_request *r, const char *first, uint32_t times,
+                      const char *other, const char *last)
+{
+    struct buf parts[64] = {{0}};
+    struct bytes args[64];
+    struct bytes words[32];
+    const uint32_t count = 2 + times + (last != NULL);
+    exec_encode_watches(&parts[0], NULL, 0);
+    for (uint32_t i = 1; i < count; i++) {
+        const char *later = i < 2 + times ? other : last;
+        const struct request command = sw_words(i == 1 ? first : later, 0, words);
+        exec_encode_command(&parts[i], &command);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        args[i] = buf_bytes(&parts[i]);
+    const struct request exec = {REQ_EXEC, REQUEST_READ, .args = args, .arg_count = count};
+    assert_true(shard_read(w->shard, &exec, &r->slot, false));
+    for (uint32_t i = 0; i < count; i++)
+        buf_clear(&parts[i]);
+}
+
+/* text NULL: a transaction. */
+static void assert_all_wait_for_room(const char *text, const char *reply)
+{
+    static struct sw_request r[CLIENTS];
+    struct sw_world w;
+    begin(&w);
+    for (int i = 0; i < CLIENTS; i++) {
+        r[i] = (struct sw_request){.slot = {.owner = &r[i], .is_last = true}};
+        if (text != NULL)
+            sw_read(&w, &r[i], text);
+        else
+            read_exec(&w, &r[i], "GET k0", 1, "LPOS l none", NULL);
+    }
+    run_readers(&w);
+    for (uint32_t left = CLIENTS; left > 0; left--) {
+        uint32_t unanswered = 0;
+        for (int i = 0; i < CLIENTS; i++)
+            unanswered += !r[i].done;
+        assert_int_equal(unanswered, left);
+        assert_int_equal(w.shard->long_count, MIN(left, ROOM));
+        sw_fetch(&w, 0);
+        run_readers(&w);
+    }
+    for (int i = 0; i < CLIENTS; i++)
+        assert_string_equal(sw_reply(&r[i]), reply);
+    end(&w, r, CLIENTS);
+}
+
+static void no_long_read_runs_in_the_loop_for_want_of_room(void **state)
+{
+    (void)state;
+    assert_all_wait_for_room("LPOS l none", "$-1\r\n");
+    assert_all_wait_for_room(NULL, "*2\r\n$1\r\n1\r\n$-1\r\n");
+    assert_all_wait_for_room("EVAL return(#redis.call('LRANGE','l',0,-1)) 0", ":600\r\n");
+}
+
+static void a_read_that_waits_for_room_counts_its_keys_once(void **state)
+{
+    (void)state;
+    static struct sw_request r[CLIENTS];
+    struct sw_world w;
+    begin(&w);
+    for (int i = 0; i < CLIENTS; i++) {
+        r[i].slot.owner = &r[i];
+        sw_read(&w, &r[i], "LPOS l none");
+    }
+    fetched_rows(&w);
+    assert_int_equal(keyspace_lookups(w.shard->keyspace).hits, CLIENTS);
+    end(&w, r, CLIENTS);
+}
+
+static void scripts_that_take_all_their_room_keep_no_other_read_waiting(void **state)
+{
+    (void)state;
+    static struct sw_request r[CLIENTS];
+    struct sw_world w;
+    begin(&w);
+    for (int i = 0; i < CLIENTS; i++) {
+        r[i].slot = (struct reply_slot){.owner = &r[i], .is_last = true};
+        if (i > 0)
+            sw_read(&w, &r[i], "EVAL return(#redis.call('LRANGE','l',0,-1)) 0");
+    }
+    run_readers(&w);
+    sw_read(&w, &r[0], "LPOS l none");
+    run_readers(&w);
+    assert_int_equal(w.fetch_count, ROOM + 1);
+    sw_fetch(&w, ROOM);
+    assert_string_equal(sw_reply(&r[0]), "$-1\r\n");
+    end(&w, r, CLIENTS);
+}
+
+static void assert_replies(struct sw_request *r, const char *head, int times, const char *each,
+                           const char *last)
+{
+    struct buf want = {0};
+    buf_append_string(&want, head);
+    for (int i = 0; i < times; i++)
+        buf_append_string(&want, each);
+    buf_append_string(&want, last);
+    buf_append_u8(&want, 0);
+    assert_string_equal(sw_reply(r), (const char *)buf_data(&want));
+    buf_clear(&want);
+}
+
+/* Each command but the first is long by itself, and they are more than may have a view. */
+static void the_rest_of_a_transaction_sees_the_moment_of_its_beginning(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin(&w);
+    write_now(&w, "SET k1 2");
+    read_exec(&w, &r, "GET k1", 40, "LPOS l new", "GET k1");
+    run_readers(&w);
+    const uint64_t work = cache_store_work(w.shard->cache);
+    assert_int_equal(w.fetch_count, 1);
+    assert_in_range(work, 0, 600);
+    sw_write(&w, NULL, "SET k1 3");
+    sw_write(&w, NULL, "LPUSH l new");
+    run_readers(&w);
+    sw_fetch(&w, 0);
+    assert_replies(&r, "*42\r\n$1\r\n2\r\n", 40, "$-1\r\n", "$1\r\n2\r\n");
+    end(&w, &r, 1);
+}
+
+static void a_transaction_stays_for_a_command_that_needs_the_loop(void **state)
+{
+    (void)state;
+    static const char *const lasts[] = {"GET k1", "TOUCH k1"};
+    for (size_t i = 0; i < ARRAY_COUNT(lasts); i++) {
+        struct sw_world w;
+        struct sw_request r = {.slot.owner = "x"};
+        begin(&w);
+        w.options.cache_bytes = 1; /* each command reads the store */
+        sw_crash(&w, KV_MEM_POWER_LOSS);
+        sw_settle(&w);
+        read_exec(&w, &r, "LLEN l", 60, "LPOS l none MAXLEN 50", lasts[i]);
+        run_readers(&w);
+        assert_int_equal(w.shard->long_count, i == 0);
+        fetch_all(&w);
+        assert_replies(&r, "*62\r\n:600\r\n", 60, "$-1\r\n", i == 0 ? "$1\r\n1\r\n" : ":1\r\n");
+        end(&w, &r, 1);
+    }
+}
+
+static void a_worker_reads_the_large_strings_of_many_keys(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin(&w);
+    sw_read(&w, &r, "MGET k0 a none b");
+    run_readers(&w);
+    assert_int_equal(w.shard->long_count, 1);
+    sw_write(&w, NULL, "DEL a b");
+    run_readers(&w);
+    sw_fetch(&w, 0);
+    assert_true(r.done);
+    assert_int_equal(r.reply.size, strlen("*4\r\n$1\r\n1\r\n$-1\r\n") +
+                                       2 * (strlen("$70000\r\n\r\n") + LARGE_BYTES));
+    end(&w, &r, 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_long_read_runs_in_the_loop_for_want_of_room),
+        cmocka_unit_test(a_read_that_waits_for_room_counts_its_keys_once),
+        cmocka_unit_test(scripts_that_take_all_their_room_keep_no_other_read_waiting),
+        cmocka_unit_test(the_rest_of_a_transaction_sees_the_moment_of_its_beginning),
+        cmocka_unit_test(a_transaction_stays_for_a_command_that_needs_the_loop),
+        cmocka_unit_test(a_worker_reads_the_large_strings_of_many_keys),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
