@@ -247,6 +247,7 @@ static bool reply_begin(void *context, uint64_t batch, uint32_t ordinal, struct 
     struct record *record = batch_record(b, ordinal - 1);
     if (record->slot == NULL)
         return false;
+    s->work_before = cache_store_work(s->cache);
     s->o.host->reply_begin(s->o.context, record->slot, reply, client);
     return true;
 }
@@ -262,6 +263,7 @@ static void reply_end(void *context, uint64_t batch, uint32_t ordinal, const str
         return;
     record->slot = NULL;
     slot->record = NULL;
+    slot->store_work = cache_store_work(s->cache) - s->work_before;
     s->backlog.answered_us = s->now_us;
     s->o.host->reply_end(s->o.context, slot, reply, command);
 }
@@ -275,7 +277,7 @@ static uint64_t long_rows(void *context, uint32_t ordinal)
 static void is_long(void *context, uint32_t ordinal, struct long_read *read)
 {
     struct shard *s = context;
-    long_reads_begin(s, read, batch_record(s->applying, ordinal - 1), NULL);
+    long_reads_begin(s, read, batch_record(s->applying, ordinal - 1), NULL, false);
 }
 
 void apply_host(const struct exec_host *exec, struct machine_host *host)

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 /* Each holds a view. Of reads that cannot wait for room as many more are taken if they are huge. */
-#define LONG_READS_MAX 64
+#define LONG_READS_MAX 1024
 
 static const struct {
     enum worker worker;
@@ -33,6 +33,7 @@ struct long_job {
     struct shard_script script; /* exec NULL: it is none */
     struct buf request;         /* a script's */
     enum long_kind kind;
+    bool takes_room;
     const char *error; /* not NULL: its reply, whatever the worker makes */
     atomic_bool is_unwanted;
     bool has_run;
@@ -69,7 +70,7 @@ static void release_later(struct long_job *j)
 static void job_free(struct long_job *j)
 {
     j->shard->long_count--;
-    j->shard->long_counts[j->kind]--;
+    j->shard->room_taken[j->kind] -= j->takes_room;
     queue_remove(&j->node);
     long_read_free(j->read);
     buf_clear(&j->request);
@@ -113,8 +114,8 @@ static uint64_t rows_min(const struct shard *s)
 bool long_reads_have_room(const struct shard *s, enum long_kind kind)
 {
     /* Others may hold their views for minutes: a plain read waits only for its like. */
-    const uint32_t views = kind == LONG_PLAIN ? s->long_counts[kind] : s->long_count;
-    return s->long_counts[kind] < kinds[kind].room && s->install.step == INSTALL_NONE &&
+    const uint32_t views = kind == LONG_PLAIN ? s->room_taken[kind] : s->long_count;
+    return s->room_taken[kind] < kinds[kind].room && s->install.step == INSTALL_NONE &&
            (views == 0 || cache_has_room_for_a_view(s->cache));
 }
 
@@ -136,7 +137,7 @@ uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot, b
 }
 
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
-                      const struct request *request)
+                      const struct request *request, bool takes_room)
 {
     if (record->slot == NULL) { /* forgotten while it ran */
         long_read_free(read);
@@ -149,6 +150,7 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     j->shard = s;
     j->read = read;
     j->kind = long_kind_of(long_read_is_script(read), long_read_work(read), rows_min(s));
+    j->takes_room = takes_room;
     j->later = cold_hold(s, record->slot->owner);
     if (j->kind == LONG_SCRIPT) {
         request_encode(&j->request, request);
@@ -158,7 +160,7 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     record_move(&j->record, record);
     queue_push_back(&s->long_reads, &j->node);
     s->long_count++;
-    s->long_counts[j->kind]++;
+    s->room_taken[j->kind] += j->takes_room;
     s->o.workers.submit(s->o.workers.context, kinds[j->kind].worker, &j->job);
 }
 

@@ -396,7 +396,7 @@ static enum outcome run_read(struct shard *s, struct batch *b, const struct requ
     }
     s->reads++;
     if (result == READ_IS_LONG) {
-        long_reads_begin(s, run.long_read, record, r);
+        long_reads_begin(s, run.long_read, record, r, may_wait);
         return TAKEN;
     }
     if (result == READ_WAITS) {

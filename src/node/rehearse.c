@@ -12,7 +12,7 @@
 #include "kv/kv.h"
 #include "kv/state_store.h"
 
-#define REHEARSALS_MAX 1024 /* at once; a walk beyond them reads the disk itself */
+#define REHEARSALS_MAX 16384 /* at once; a walk beyond them reads the disk itself */
 #define PROBE_US 10000
 #define PROBE_PAUSE 4      /* times as long as each took in vain: an entry may have hundreds */
 #define RUN_MIN_US 250     /* as which one counts at least, with its way to a thread and back */
@@ -82,6 +82,11 @@ static bool is_due(const struct shard *s)
     const struct rehearsals *all = &s->rehearsals;
     return all->count < REHEARSALS_MAX && fetch_may_begin(s) &&
            (s->o.always_fetch || all->sleeps.is_slow || s->now_us >= all->probe_us);
+}
+
+bool shard_walks_sleep(const struct shard *s)
+{
+    return s->rehearsals.sleeps.is_slow && !cache_has_all(s->cache);
 }
 
 struct walk_search {

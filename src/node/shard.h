@@ -31,6 +31,7 @@ struct reply_slot {
     bool is_urgent;    /* set by the host, in reply_begin at the latest: it may not be late */
     bool is_last;      /* the same: no later request of its owner is in flight */
     uint64_t worker_us; /* set by the shard: so long it ran in a worker, before reply_begin */
+    uint64_t store_work; /* the same, before reply_end: cache_store_work() of its apply */
 };
 
 /* What comes from other data halves, in the order of its sender (shard_relay). */
@@ -151,6 +152,7 @@ void shard_kill_script(struct shard_script *script);
  * into memory, for 256 rows at a time. A turn follows when they have come. */
 void shard_fetch(struct shard *s, const struct request *request);
 bool shard_is_fetching(const struct shard *s);
+bool shard_walks_sleep(const struct shard *s); /* on the disk, of late */
 /* How many of the rows that it names memory lacks; UINT32_MAX: it may come to any number. */
 uint32_t shard_missing_rows(struct shard *s, const struct command *command,
                             const struct request *request);

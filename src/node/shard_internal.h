@@ -4,7 +4,6 @@
 #define NODE_SHARD_INTERNAL_H
 
 #include "base/heap.h"
-#include "command/long_read.h"
 #include "keyspace/expire.h"
 #include "keyspace/graveyard.h"
 #include "keyspace/keyspace.h"
@@ -62,7 +61,7 @@ struct preparations {
     uint32_t count;
     size_t bytes;         /* of their requests */
     uint64_t last_client; /* that has written; 0: none */
-    uint64_t arrived, arrived_us; /* rows that readers have brought so far, and when the last came */
+    uint64_t arrived, arrived_us; /* rows that readers have brought so far; when the last came */
 };
 
 struct rehearsals {
@@ -216,6 +215,7 @@ struct shard {
     struct linger linger, read_linger;
     uint64_t reads_then[2]; /* when the last two batches were settled */
     struct batch *applying; /* of the entry being applied; NULL: not ours */
+    uint64_t work_before;   /* cache_store_work() when its request in hand began */
     struct phases phases;
     struct buf scratch;
 
@@ -252,7 +252,7 @@ struct shard {
 
     /* long_reads.c */
     struct queue long_reads;
-    uint32_t long_count, long_counts[LONG_KINDS];
+    uint32_t long_count, room_taken[LONG_KINDS];
 
     /* expiry.c */
     bool expiry_proposed;
@@ -486,9 +486,10 @@ void cold_free_all(struct shard *s);
 uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot, bool may_wait);
 bool long_reads_have_room(const struct shard *s, enum long_kind kind); /* for one more */
 uint8_t long_reads_full_kinds(const struct shard *s);                  /* exec.full_kinds */
-/* Takes over read and record. request: needed if it may come back. */
+/* Takes over read and record. request: needed if it may come back. takes_room: it could have waited
+ * for that; a stream of reads that cannot would otherwise keep the rest waiting for ever. */
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
-                      const struct request *request);
+                      const struct request *request, bool takes_room);
 /* Those that are still at work end soon, with this error. */
 void long_reads_end_scripts(struct shard *s, const char *error);
 void long_reads_forgotten(struct shard *s, const struct record *record); /* of any request */

@@ -26,6 +26,7 @@
 #include "server/pubsub.h"
 #include "server/session.h"
 #include "server/tracking.h"
+#include "server/write_window.h"
 
 #define CONN_SLOTS_MAX 1024                   /* requests in flight of one connection */
 #define CONN_REQUESTS_PER_TURN 1024           /* of one connection: others have their turn, too */
@@ -127,6 +128,7 @@ struct conn {
     enum judged judged;
     enum preparing preparing;   /* of its next request */
     uint32_t pipelined_writes;  /* as in struct write_source */
+    struct write_window write_window;
     struct command_info *last_command;
     uint64_t created_ms, active_ms;   /* wall */
     uint64_t bytes_in, bytes_out, commands; /* since it came */

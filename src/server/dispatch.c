@@ -229,7 +229,9 @@ static enum dispatch add_to_log(struct incoming *in, const struct request *reque
         release_holds(c, route_read);
     if (c->reads_in_flight > 0) /* they must not see it */
         return DISPATCH_LATER;
-    if (!is_prepared(in, request))
+    if (c->writes_in_flight == 0 && shard_walks_sleep(c->server->shard))
+        write_window_narrow(&c->write_window);
+    if (write_window_is_full(&c->write_window, c->writes_in_flight) || !is_prepared(in, request))
         return DISPATCH_LATER;
     if (c->server->hold_count > 0 && !shard_has_room(c->server->shard))
         return dispatch_no_room(in, LINE_OF_WRITERS); /* the held reads do not ride then */

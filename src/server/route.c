@@ -166,6 +166,13 @@ static void finish_config(struct slot *slot, const struct reply *reply)
         config_get_finish(slot);
 }
 
+/* Rows that a rehearsal has brought into memory show in the reply alone. */
+static uint64_t work_of(struct slot *slot)
+{
+    const size_t size = slot_out(slot)->size;
+    return MAX(slot->shard.store_work, (size - MIN(size, slot->reply_from)) / CACHE_WORK_BYTES);
+}
+
 static void host_reply_end(void *context, struct reply_slot *shard, const struct reply *reply,
                            const struct command *command)
 {
@@ -198,6 +205,8 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
     if (c->session.secrets.size > 0 && slot->info->op == OP_EXEC && !c->session.in_multi)
         session_forget_secrets(&c->session);
     const bool was_write = slot->flight == FLIGHT_WRITE;
+    if (was_write)
+        write_window_note(&c->write_window, work_of(slot));
     slot_complete(slot);
     if (was_write && !c->server->status.is_alone)
         conn_answer(c); /* the client works while the replies of others are made */

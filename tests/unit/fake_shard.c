@@ -123,6 +123,12 @@ void shard_fetch(struct shard *s, const struct request *request)
     (void)request;
 }
 
+bool shard_walks_sleep(const struct shard *s)
+{
+    (void)s;
+    return fake.walks_sleep;
+}
+
 uint32_t shard_missing_rows(struct shard *s, const struct command *command,
                             const struct request *request)
 {

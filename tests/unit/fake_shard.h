@@ -25,6 +25,7 @@ struct fake_shard {
     uint64_t read_batch;    /* all reads are of one while it stays */
     bool is_current;
     uint32_t missing_rows;  /* of each request */
+    bool walks_sleep;
     bool prepares;          /* what shard_prepare() says */
     struct write_source writer;   /* that it was last asked for, */
     unsigned prepare_count; /* and how often */

@@ -78,6 +78,45 @@ static void a_read_behind_a_write_in_flight_rides(void **state)
     check_call(2, READ, "GET b ");
 }
 
+/* Sends 500 writes, and answers those that are taken as if each had done so much. Returns how many
+ * were in the log at once: at first, and when half of them were answered. */
+static void pipeline_with_work(struct world *w, uint64_t work, size_t in_flight[2])
+{
+    const size_t first = fake.count;
+    struct buf text = {0};
+    for (int i = 0; i < 500; i++)
+        buf_append_string(&text, "LREM l 0 x\r\n");
+    buf_append_u8(&text, 0);
+    send_text(w, (const char *)buf_data(&text));
+    buf_clear(&text);
+    for (size_t i = first; i < first + 500; i++) {
+        if ((i - first) % 250 == 0)
+            in_flight[i > first] = fake.count - i;
+        fake.calls[i].slot->store_work = work;
+        fake_answer(w->server, i, ":0\r\n");
+        turn(w);
+    }
+}
+
+static void a_pipeline_that_walks_the_store_goes_on_as_it_is_applied(void **state)
+{
+    struct world *w = *state;
+    size_t in_flight[2];
+    pipeline_with_work(w, 40, in_flight); /* a look-up */
+    assert_int_equal(in_flight[0], 500);
+    fake.walks_sleep = true;
+    pipeline_with_work(w, 40, in_flight);
+    assert_int_equal(in_flight[0], 64);
+    assert_int_equal(in_flight[1], 250);
+    pipeline_with_work(w, 1024, in_flight);
+    assert_in_range(in_flight[1], 16, 17);
+    pipeline_with_work(w, 1000000, in_flight);
+    assert_int_equal(in_flight[1], 2);
+    pipeline_with_work(w, 0, in_flight);
+    assert_int_equal(in_flight[0], 2);
+    assert_int_equal(in_flight[1], 250);
+}
+
 static void a_write_waits_for_the_reads_in_flight_before_it(void **state)
 {
     struct world *w = *state;
@@ -1155,6 +1194,7 @@ int main(void)
         TEST(reads_of_a_turn_go_together_into_the_read_batch),
         TEST(from_the_first_write_on_everything_rides_in_the_log_batch),
         TEST(a_read_behind_a_write_in_flight_rides),
+        TEST(a_pipeline_that_walks_the_store_goes_on_as_it_is_applied),
         TEST(a_write_waits_for_the_reads_in_flight_before_it),
         TEST(what_needs_nothing_is_answered_at_once_but_in_its_place),
         TEST(a_barrier_runs_alone),

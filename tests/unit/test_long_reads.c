@@ -151,6 +151,27 @@ static void scripts_that_take_all_their_room_keep_no_other_read_waiting(void **s
     end(&w, r, CLIENTS);
 }
 
+static void reads_between_writes_go_to_workers_and_take_no_room(void **state)
+{
+    (void)state;
+    static struct sw_request r[CLIENTS + 1];
+    struct sw_world w;
+    begin(&w);
+    for (int i = 0; i <= CLIENTS; i++)
+        r[i].slot.owner = &r[i];
+    for (int i = 0; i < CLIENTS; i++)
+        sw_ride(&w, &r[i], "LPOS l none");
+    run_readers(&w);
+    assert_int_equal(w.shard->long_count, CLIENTS);
+    sw_read(&w, &r[CLIENTS], "LPOS l none");
+    run_readers(&w);
+    assert_int_equal(w.shard->long_count, CLIENTS + 1);
+    fetch_all(&w);
+    for (int i = 0; i <= CLIENTS; i++)
+        assert_string_equal(sw_reply(&r[i]), "$-1\r\n");
+    end(&w, r, CLIENTS + 1);
+}
+
 static void assert_replies(struct sw_request *r, const char *head, int times, const char *each,
                            const char *last)
 {
@@ -229,6 +250,7 @@ int main(void)
         cmocka_unit_test(no_long_read_runs_in_the_loop_for_want_of_room),
         cmocka_unit_test(a_read_that_waits_for_room_counts_its_keys_once),
         cmocka_unit_test(scripts_that_take_all_their_room_keep_no_other_read_waiting),
+        cmocka_unit_test(reads_between_writes_go_to_workers_and_take_no_room),
         cmocka_unit_test(the_rest_of_a_transaction_sees_the_moment_of_its_beginning),
         cmocka_unit_test(a_transaction_stays_for_a_command_that_needs_the_loop),
         cmocka_unit_test(a_worker_reads_the_large_strings_of_many_keys),
