@@ -50,4 +50,4 @@ check-mutants:
 .PHONY: check-mutants
 EXTRA_DIST += tests/mutants/run tests/mutants/mutants.txt tests/mutants/README.md tests/fuzz/README.md \
 	utils/bench/many \
-	utils/bench/README.md utils/bench/listeners utils/bench/handshakes utils/bench/compare utils/bench/evict utils/bench/bulk utils/bench/flushed utils/bench/steady utils/bench/behind utils/bench/tls utils/bench/cold %D%/README.md
+	utils/bench/README.md utils/bench/listeners utils/bench/handshakes utils/bench/compare utils/bench/evict utils/bench/bulk utils/bench/flushed utils/bench/steady utils/bench/behind utils/bench/crowds utils/bench/tls utils/bench/cold %D%/README.md
