@@ -120,6 +120,9 @@ uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *
 /* Those rows, as far as one can see before the request runs (missing.c). */
 void machine_tell_missing(struct machine *m, const struct request *r,
                           const struct missing_rows *missing);
+/* The keys of a command or a transaction, in memory or not; key lies in r's arguments. */
+typedef void key_taker(void *context, uint8_t db, struct bytes key);
+void machine_tell_keys(struct machine *m, const struct request *r, key_taker *take, void *context);
 struct entry_missing {
     bool is_whole; /* false: some can only be told when it is next */
     bool may_walk; /* machine_tell_entry_walks() may have something to tell */

@@ -130,6 +130,25 @@ void machine_tell_missing(struct machine *m, const struct request *r,
     arena_reset(&m->arena);
 }
 
+static void tell_keys(struct machine *m, const struct request *r, key_taker *take, void *context)
+{
+    struct key_list keys;
+    if (ahead_keys(m, r, &keys) == NULL)
+        return;
+    for (size_t i = 0; i < keys.count; i++)
+        take(context, r->db, r->args[keys.keys[i].position]);
+}
+
+void machine_tell_keys(struct machine *m, const struct request *r, key_taker *take, void *context)
+{
+    struct request command = request_without_client(r);
+    tell_keys(m, &command, take, context);
+    for (uint32_t i = 1; r->kind == REQ_EXEC && i < r->arg_count; i++)
+        if (exec_decode_command(r->args[i], &m->arena, &command))
+            tell_keys(m, &command, take, context);
+    arena_reset(&m->arena);
+}
+
 /* How many of the keys that are due r deletes, whichever they are. */
 static uint32_t due_limit(const struct request *r)
 {

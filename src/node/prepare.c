@@ -29,6 +29,8 @@
 #define STEP_OVERLAP 16     /* rows that keep the readers at work until the next step */
 #define TOLD_ROWS_MIN 16    /* fewer do not hold another node for long */
 #define TOLD_ROW_BYTES 2048 /* of a request for each row: more cost the link more than they save */
+#define NOTICE_BYTES (ENTRY_BATCH_MAX - 2 * TOLD_ROW_BYTES)
+#define NOTICES_MAX 6       /* another node takes 8 MiB at once (relay_peers.c) */
 #define BEHIND_MAX 64       /* entries: with more to apply a node has no use for what is to come */
 #define PATIENCE_US 1000000 /* without any row: the write goes on, and is timed as any other */
 
@@ -74,6 +76,15 @@ static struct preparation *begin(struct shard *s, uint64_t client)
     queue_push_back(&s->preparations.all, &p->node);
     s->preparations.count++;
     return p;
+}
+
+static struct block *encoded(const struct request *r)
+{
+    struct buf bytes = {0};
+    request_encode(&bytes, r);
+    struct block *block = block_new(buf_bytes(&bytes));
+    buf_clear(&bytes);
+    return block;
 }
 
 static void keep_request(struct shard *s, struct preparation *p, struct block *request)
@@ -139,19 +150,72 @@ static void advance(struct shard *s, struct preparation *p, const struct request
     }
 }
 
+/* --- what the other nodes are told ------------------------------------------------------------ */
+
+static bool tell(struct shard *s, struct block *request)
+{
+    const struct consensus_mail mail = {.kind = MAIL_PREPARE, .block = request};
+    const bool is_sent = shard_mail(s, &mail);
+    if (!is_sent)
+        block_unref(request);
+    return is_sent;
+}
+
+/* An EXISTS of keys of a request that is too large to be sent twice. */
+struct key_notice {
+    struct shard *shard;
+    struct buf args; /* struct bytes each */
+    struct bytes last;
+    size_t size;
+    uint8_t db;
+    uint32_t sent;
+};
+
+static void send_notice(struct key_notice *n)
+{
+    const struct request exists = {.kind = REQ_COMMAND,
+                                   .db = n->db,
+                                   .args = (const void *)buf_bytes(&n->args).data,
+                                   .arg_count = (uint32_t)(n->args.size / sizeof(struct bytes))};
+    if (exists.arg_count > TOLD_ROWS_MIN && n->sent++ < NOTICES_MAX)
+        tell(n->shard, encoded(&exists));
+    buf_reset(&n->args);
+    n->size = 0;
+}
+
+static void add_to_notice(void *context, uint8_t db, struct bytes key)
+{
+    const struct bytes name = BYTES("exists");
+    struct key_notice *n = context;
+    if (key.size > TOLD_ROW_BYTES || (db == n->db && bytes_equal(key, n->last)))
+        return;
+    if (db != n->db || n->size >= NOTICE_BYTES)
+        send_notice(n);
+    if (n->args.size == 0)
+        buf_append(&n->args, &name, sizeof(name));
+    buf_append(&n->args, &key, sizeof(key));
+    n->size += sizeof(uint32_t) + key.size;
+    n->last = key;
+    n->db = db;
+}
+
 static void tell_others(struct shard *s, struct preparation *p, const struct request *r)
 {
     const size_t size = p->request->size;
     const bool is_rehearsed = p->next == STAGE_DONE && is_busy(p);
-    const bool has_many = p->row_count >= TOLD_ROWS_MIN && size / TOLD_ROW_BYTES <= p->row_count;
-    if (p->is_told || !(is_rehearsed || has_many) || (r->flags & REQUEST_READ) ||
-        size > ENTRY_BATCH_MAX || !shard_relays(s) ||
+    if (p->is_told || !(is_rehearsed || p->row_count >= TOLD_ROWS_MIN) ||
+        (r->flags & REQUEST_READ) || !shard_relays(s) ||
         machine_level(s->machine) < FEATURE_LEVEL_PREPARE)
         return;
-    const struct consensus_mail mail = {.kind = MAIL_PREPARE, .block = block_ref(p->request)};
-    p->is_told = shard_mail(s, &mail);
-    if (!p->is_told)
-        block_unref(mail.block);
+    if (size <= ENTRY_BATCH_MAX && (is_rehearsed || size / TOLD_ROW_BYTES <= p->row_count)) {
+        p->is_told = tell(s, block_ref(p->request));
+        return;
+    }
+    struct key_notice notice = {.shard = s};
+    machine_tell_keys(s->machine, r, add_to_notice, &notice);
+    send_notice(&notice);
+    buf_clear(&notice.args);
+    p->is_told = true;
 }
 
 /* --- in --------------------------------------------------------------------------------------- */
@@ -187,10 +251,7 @@ static bool prepare_write(struct shard *s, const struct request *r, uint64_t cli
         end(s, p);
         return false;
     }
-    struct buf encoded = {0};
-    request_encode(&encoded, r);
-    keep_request(s, p, block_new(buf_bytes(&encoded)));
-    buf_clear(&encoded);
+    keep_request(s, p, encoded(r));
     tell_others(s, p, r);
     return true;
 }

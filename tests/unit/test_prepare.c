@@ -375,7 +375,50 @@ static void other_nodes_are_told_once_where_it_pays_and_all_understand(void **st
     memcpy(args, r.args, sizeof(args));
     args[2] = bytes_of(large, sizeof(large));
     r.args = args;
-    assert_int_equal(told_of(FEATURE_LEVEL_MAX, r), 0);
+    const struct request keys = naming("exists", 0);
+    size_t size = request_size(&keys);
+    for (uint32_t i = 1; i < r.arg_count; i += 2)
+        size += sizeof(uint32_t) + args[i].size;
+    assert_int_equal(told_of(FEATURE_LEVEL_MAX, r), size); /* its keys alone */
+}
+
+static void the_keys_of_a_transaction_beyond_an_entry_are_told_in_parts(void **state)
+{
+    (void)state;
+    enum { COMMANDS = 2500, KEY_BYTES = 1000 };
+    static struct buf parts[1 + COMMANDS];
+    static struct bytes args[1 + COMMANDS];
+    char text[KEY_BYTES + 16];
+    struct sw_world w;
+    exec_encode_watches(&parts[0], NULL, 0);
+    for (int i = 1; i <= COMMANDS; i++) {
+        snprintf(text, sizeof(text), "incr %0*d", KEY_BYTES, i);
+        struct request command = naming(text, 0);
+        command.db = i > COMMANDS - 100;
+        exec_encode_command(&parts[i], &command);
+    }
+    for (int i = 0; i <= COMMANDS; i++)
+        args[i] = buf_bytes(&parts[i]);
+    begin(&w, FEATURE_LEVEL_MAX);
+    connect_peer(&w);
+    assert_true(waits(&w, &(struct request){REQ_EXEC, .args = args, .arg_count = 1 + COMMANDS}));
+    fetched_rows(&w);
+    struct reader told;
+    struct request r;
+    int count = 0;
+    for (reader_init(&told, buf_bytes(&w.told)); reader_left(&told) > 0;) {
+        assert_true(request_decode(&told, &w.shard->arena, &r));
+        assert_in_range(request_size(&r), 0, ENTRY_BATCH_MAX);
+        for (uint32_t i = 1; i < r.arg_count; i++) {
+            snprintf(text, sizeof(text), "%0*d", KEY_BYTES, ++count);
+            assert_true(bytes_equal(r.args[i], bytes_from_string(text)));
+            assert_int_equal(r.db, count > COMMANDS - 100);
+        }
+    }
+    assert_int_equal(count, COMMANDS);
+    for (int i = 0; i <= COMMANDS; i++)
+        buf_clear(&parts[i]);
+    sw_clear(&w);
 }
 
 static void tell(struct sw_world *w, struct bytes request)
@@ -452,6 +495,7 @@ int main(void)
         cmocka_unit_test(a_write_does_not_wait_for_a_disk_that_hangs),
         cmocka_unit_test(a_write_keeps_waiting_while_the_rows_of_earlier_ones_come),
         cmocka_unit_test(other_nodes_are_told_once_where_it_pays_and_all_understand),
+        cmocka_unit_test(the_keys_of_a_transaction_beyond_an_entry_are_told_in_parts),
         cmocka_unit_test(what_another_node_tells_of_is_fetched_and_nothing_else_happens),
         cmocka_unit_test(beyond_the_bound_a_write_goes_on_at_once),
         cmocka_unit_test(a_sort_by_other_keys_is_rehearsed_before_it_rides),
