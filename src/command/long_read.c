@@ -204,6 +204,7 @@ bool lookups_read_string(struct exec *x, struct lookups *l, uint64_t size)
     x->is_taken = x->rehearsal != NULL;
     if (!long_read_takes_unnamed(x, work / LOOKUP_ROWS * (done + l->left) / done + 1))
         return true;
+    l->misses = UINT64_MAX;
     note_uses(x, l->left);
     return false;
 }
