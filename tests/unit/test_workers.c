@@ -195,14 +195,19 @@ static void no_job_lines_up_behind_one_that_takes_long(void **state)
     }
 }
 
+/* One reader is left, so that jobs begin in the order in which they are taken. */
 static void a_few_rows_do_not_wait_for_all_of_a_large_request(void **state)
 {
     (void)state;
-    enum { MANY = 4000, FEW = 20 };
-    static struct patient jobs[MANY + FEW];
+    enum { MANY = 4000, FEW = 20, READERS = 16 };
+    static struct patient jobs[MANY + FEW], endless[READERS - 1];
     struct workers *w = workers_start(count_ended);
     struct workers_client *client = workers_client_new(w);
     const struct workers_port port = workers_client_port(client);
+    for (size_t i = 0; i < ARRAY_COUNT(endless); i++) {
+        endless[i] = (struct patient){.job = JOB(wait_for_ever, count_done), .port = port};
+        port.submit(port.context, WORKER_READ, &endless[i].job);
+    }
     pthread_rwlock_wrlock(&gate);
     for (uint32_t i = 0; i < MANY + FEW; i++) {
         const struct job job = {.work = take_a_while, .done = count_done, .place = i % MANY};
@@ -211,9 +216,11 @@ static void a_few_rows_do_not_wait_for_all_of_a_large_request(void **state)
     }
     atomic_store(&jobs_begun, 0);
     pthread_rwlock_unlock(&gate);
+    for (int i = MANY; i < MANY + FEW; i++)
+        run_until_done(client, &jobs[i].done_count, 1);
     workers_stop(w);
     for (int i = MANY; i < MANY + FEW; i++)
-        assert_in_range(jobs[i].begun_as, 0, MANY / 2);
+        assert_in_range(jobs[i].begun_as, 0, MANY / 16);
     workers_client_free(client);
     workers_free(w);
 }
