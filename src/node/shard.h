@@ -149,7 +149,7 @@ struct shard_script *shard_next_script(struct shard *s, struct shard_script *bef
 void shard_kill_script(struct shard_script *script);
 
 /* For what the host reads from shard_keyspace() itself: the named rows of this read are brought
- * into memory, for 256 rows at a time. A turn follows when they have come. */
+ * into memory. A turn follows when they have come. */
 void shard_fetch(struct shard *s, const struct request *request);
 bool shard_is_fetching(const struct shard *s);
 bool shard_walks_sleep(const struct shard *s); /* on the disk, of late */
