@@ -90,6 +90,20 @@ bool request_pass(struct reader *from)
     return !from->failed;
 }
 
+struct request request_part(struct bytes whole, const struct bytes args[static 2], bool is_last)
+{
+    struct reader reader;
+    struct request head;
+    reader_init(&reader, whole);
+    const bool has_head = decode_head(&reader, &head);
+    CHECK(has_head);
+    return (struct request){.kind = REQ_PART,
+                            .flags = (head.flags & REQUEST_IMPORTED) | (is_last ? REQUEST_LAST : 0),
+                            .user = head.user,
+                            .args = args,
+                            .arg_count = 2};
+}
+
 /* --- EXEC ------------------------------------------------------------------------------------- */
 
 void exec_encode_watches(struct buf *to, const struct watch *watches, uint32_t count)

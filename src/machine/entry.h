@@ -94,6 +94,9 @@ void request_encode(struct buf *to, const struct request *r);
 bool request_decode(struct reader *from, struct arena *arena, struct request *r);
 /* Steps over one request without looking into it. false: nonsense. */
 bool request_pass(struct reader *from);
+/* A REQ_PART of the encoded request whole. Apply takes the user, and whether an import sent it,
+ * from the last part and not from the whole, so each part has both. */
+struct request request_part(struct bytes whole, const struct bytes args[static 2], bool is_last);
 
 /* Whether requests are exactly count requests that machine_apply takes: what a leader asks before
  * it makes an entry of a batch that came from a peer. */

@@ -231,8 +231,7 @@ static bool seal_part(struct shard *s, struct batch *large)
     uint8_t number[4];
     put_le32(number, large->pieces);
     const struct bytes args[] = {bytes_of(number, sizeof(number)), piece};
-    const struct request part = {.kind = REQ_PART, .flags = last ? REQUEST_LAST : 0, .args = args,
-                                 .arg_count = ARRAY_COUNT(args)};
+    const struct request part = request_part(buf_bytes(&large->requests), args, last);
     buf_reset(&s->scratch);
     request_encode(&s->scratch, &part);
 
