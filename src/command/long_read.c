@@ -37,7 +37,7 @@ struct long_read {
     uint32_t count;
     uint64_t work;
     struct long_task *task;
-    bool is_transaction;
+    bool is_transaction, is_executed;
     struct buf frame; /* what the transaction has replied in the data loop */
     struct buf out;
     struct reply reply; /* its limit, and the errors of all */
@@ -285,6 +285,16 @@ void long_read_leave_out(struct exec *x, const struct reply *before, size_t size
     buf_truncate(x->reply.out, size);
 }
 
+void long_read_set_executed(struct long_read *r)
+{
+    r->is_executed = true;
+}
+
+bool long_read_is_executed(const struct long_read *r)
+{
+    return r->is_executed;
+}
+
 void long_read_detach(struct exec *x, size_t begin)
 {
     struct long_read *r = x->long_read;
@@ -329,6 +339,8 @@ static void run_part(struct part *p, const struct long_read_worker *w)
         p->read->task->run(p->read->task, x);
     else
         p->run(x);
+    if (p->read->is_executed)
+        reply_end_cut(x, size);
     view_leave(p->view);
     arena_clear(&arena);
     x->arena = NULL;
@@ -344,7 +356,7 @@ bool long_read_run(struct long_read *r, const struct long_read_worker *w)
     size_t at = 0;
     reader_init(&frame, buf_bytes(&r->frame));
     r->worker = w;
-    for (uint32_t i = 0; i < r->count && !r->reply.is_cut; i++) {
+    for (uint32_t i = 0; i < r->count && (r->is_executed || !r->reply.is_cut); i++) {
         struct part *p = r->parts[i];
         if (!long_read_goes_on(&p->exec))
             break;
@@ -376,7 +388,7 @@ const struct command *long_read_reply(struct long_read *r, struct reply *reply)
     struct exec x = {.reply = *reply};
     reply_add_outcome(&x.reply, &r->reply);
     x.reply.is_cut |= reply->size_max > 0 && reply->out->size + r->out.size > reply->size_max;
-    if (x.reply.is_cut)
+    if (x.reply.is_cut && !r->is_executed)
         reply_end_cut(&x, reply->out->size);
     else
         buf_take(reply->out, &r->out);

@@ -4,8 +4,8 @@
  *     worker:     the same command runs again, on a view of that moment (keyspace/view.h)
  *     data loop:  its reply is delivered
  *
- * In a transaction of reads each such command has its own view, all of one moment, and its reply is
- * put between those of the others; many commands that read much together share one
+ * In a transaction each such command has its own view, and its reply is put between those of the
+ * others; if it has only reads, many commands that read much together share one view
  * (machine/transaction_long.c). A command of a script takes its whole script along
  * (machine/script_long.c). No command that all nodes run is long.
  * It may use its arguments, the settings, chance and its keys, but not the host. */
@@ -96,6 +96,10 @@ bool long_read_goes_on(const struct exec *x);
 
 /* After a command of a transaction that was taken. before, size: of the reply when it began. */
 void long_read_leave_out(struct exec *x, const struct reply *before, size_t size);
+/* All nodes have run its transaction. So no error may replace the whole reply, as if nothing had
+ * happened: that of a part which is cut replaces this part alone. */
+void long_read_set_executed(struct long_read *r);
+bool long_read_is_executed(const struct long_read *r);
 /* After a request with x->long_read: takes its reply, from begin on, out of the client's. */
 void long_read_detach(struct exec *x, size_t begin);
 

@@ -146,33 +146,59 @@ static void run_command(struct run *run, struct exec *x)
         run->waits = waiters_add(run, x, &block);
 }
 
+static uint64_t long_rows_of(const struct run *run)
+{
+    const struct machine_options *o = &run->machine->options;
+    const bool may_be_long = run->reply.out != NULL && o->host->long_rows != NULL;
+    return may_be_long ? o->host->long_rows(o->context, run->ordinal) : 0;
+}
+
+/* x->long_read makes the reply, which began at begin. */
+static void reply_late(struct run *run, struct exec *x, size_t begin)
+{
+    const struct machine_options *o = &run->machine->options;
+    run->waits = true;
+    long_read_detach(x, begin);
+    o->host->is_long(o->context, run->ordinal, x->long_read);
+}
+
+static void run_transaction(struct run *run, struct exec *x)
+{
+    const size_t begin = x->reply.out == NULL ? 0 : x->reply.out->size;
+    struct origin_reads reads = {.long_rows = long_rows_of(run), .size_max = run->reply.size_max};
+    transaction_exec(run->machine, x, run->request, &reads);
+    x->reply.is_cut = reads.is_cut;
+    if (reads.long_read == NULL)
+        return;
+    x->reply.size_max = reads.size_max;
+    x->long_read = reads.long_read;
+    long_read_set_executed(x->long_read);
+    reply_late(run, x, begin);
+}
+
 /* A read that rides (§3.10): by the origin alone, at its place, at the entry's time. */
 static void run_riding_read(struct run *run, struct exec *x)
 {
     struct machine *m = run->machine;
-    const struct machine_options *o = &m->options;
     const struct request *r = run->request;
     if (x->reply.out == NULL)
         return;
     const size_t begin = x->reply.out->size;
     x->reply.size_max = run->reply.size_max;
-    x->long_rows = o->host->long_rows == NULL ? 0 : o->host->long_rows(o->context, run->ordinal);
+    x->long_rows = long_rows_of(run);
     x->chance = &m->local_chance;
     keyspace_read_begin(m->keyspace, keyspace_now(m->keyspace));
     import_source_begin(m, r);
     if (r->kind == REQ_EXEC)
-        transaction_exec(m, x, r);
+        transaction_exec(m, x, r, NULL);
     else
         exec_command(m, x, r);
     import_source_end(m, r);
     keyspace_read_end(m->keyspace);
-    run->waits = x->long_read != NULL;
-    if (run->waits) {
-        long_read_detach(x, begin);
-        o->host->is_long(o->context, run->ordinal, x->long_read);
-    } else {
+    if (x->long_read != NULL)
+        reply_late(run, x, begin);
+    else
         reply_end_cut(x, begin);
-    }
 }
 
 /* --- the other kinds -------------------------------------------------------------------------- */
@@ -285,7 +311,7 @@ void apply_kind(struct run *run, struct exec *x)
         return;
     case REQ_EXEC:
         import_source_begin(m, r);
-        transaction_exec(m, x, r);
+        run_transaction(run, x);
         import_source_end(m, r);
         return;
     case REQ_PART:

@@ -129,7 +129,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 /* What all members can do, agreed upon in CONFIG entries (ARCHITECTURE §5 rule 7): whatever an
  * older build would do otherwise, or not at all, is done from a higher level on. */
 #define FEATURE_LEVEL_FIRST 1
-#define FEATURE_LEVEL_MAX 18 /* of this build; docs/FEATURE-LEVELS.md lists what each brought */
+#define FEATURE_LEVEL_MAX 19 /* of this build; docs/FEATURE-LEVELS.md lists what each brought */
 #define FEATURE_LEVEL_WAITERS_ASKED 2
 #define FEATURE_LEVEL_SHORT_ROWS 3
 #define FEATURE_LEVEL_LIBRARIES_SHOWN 4 /* pairs() of a script goes over string, redis ... */
@@ -163,6 +163,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_SERVER_AT_LOAD 18 /* Valkey's name of redis, in FUNCTION LOAD */
 #define FEATURE_LEVEL_JSON_ARRAYS 18 /* cjson.decode_array_with_array_mt() */
 #define FEATURE_LEVEL_CHECKED_DATABASE 18 /* redis.acl_check_cmd() knows the selected one */
+#define FEATURE_LEVEL_ORIGIN_READS 19 /* of large keys in an EXEC: transaction_origin.c */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 
 /* In the payload of a CONFIG entry, of any format: also one that this build cannot read further.

@@ -262,7 +262,7 @@ static uint32_t apply_data(struct machine *m, const struct machine_entry *entry)
     if (entry_decode(entry->payload, &head, &reader, &e) != STATUS_OK)
         panic("entry %llu: %s", (unsigned long long)entry->index, e.text);
     keyspace_entry_begin(m->keyspace, entry->index, entry->term, head.clock_ms);
-    m->entry_made = m->entry_instructions = m->room_taken = 0;
+    m->entry_made = m->entry_instructions = m->entry_read_bytes = m->room_taken = 0;
 
     uint32_t left_out = 0;
     struct origin origin = origin_load(m, head.origin);
@@ -342,7 +342,7 @@ static void read_request(struct machine *m, const struct read_run *run, struct e
     x->long_rows = reply_is_wanted(x) ? run->long_rows : 0;
     x->full_kinds = run->full_kinds;
     if (run->request->kind == REQ_EXEC) {
-        transaction_exec(m, x, run->request);
+        transaction_exec(m, x, run->request, NULL);
     } else {
         CHECK(run->request->kind == REQ_COMMAND);
         exec_command(m, x, run->request);

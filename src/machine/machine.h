@@ -36,7 +36,7 @@ struct machine_host {
                        const struct command *command);
     /* Its origin was believed lost, and is alive: request is to be asked again. Ends the record. */
     void (*waiter_lost)(void *context, void *record, const struct request *request);
-    /* exec.long_rows of a read that rides, after a true reply_begin. NULL: 0. */
+    /* exec.long_rows of a read in the log, after a true reply_begin. NULL: 0. */
     uint64_t (*long_rows)(void *context, uint32_t ordinal);
     /* In place of reply_end: nothing was replied, and read is the host's. */
     void (*is_long)(void *context, uint32_t ordinal, struct long_read *read);

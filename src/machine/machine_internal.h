@@ -36,6 +36,7 @@ struct machine {
     struct bytes audience;      /* of the command that runs (audience.h) */
     uint64_t entry_made;        /* by the requests of this entry that are bounded */
     uint64_t entry_instructions; /* of its scripts */
+    uint64_t entry_read_bytes;  /* of the keys that its transactions leave to the origin */
     uint64_t room_taken;        /* of apply-bytes-max, by those who share it with the next one */
     uint64_t duplicates, expiries, made_bytes;
     struct scripts *scripts;
@@ -208,8 +209,26 @@ struct script_engine *script_engine_of(struct machine *m);
 
 /* --- transaction.c ---------------------------------------------------------------------------- */
 
-/* A whole EXEC in x: compares its watches, runs its commands. */
-void transaction_exec(struct machine *m, struct exec *x, const struct request *r);
+/* Of a transaction that all nodes run: what its exec may not hold, since only the origin has it. */
+struct origin_reads {
+    uint64_t long_rows;
+    size_t size_max; /* of the reply */
+    struct long_read *long_read;
+    bool is_cut;
+};
+
+/* A whole EXEC in x: compares its watches, runs its commands. reads NULL: it runs as a read. */
+void transaction_exec(struct machine *m, struct exec *x, const struct request *r,
+                      struct origin_reads *reads);
+/* After each of them. before, size: of the reply when it began. */
+void transaction_end_command(struct exec *x, const struct reply *before, size_t size);
+
+/* --- transaction_origin.c --------------------------------------------------------------------- */
+
+/* Before each command r, alike on all nodes. true: transaction_read_at_origin() is to run it. */
+bool transaction_leaves_to_origin(struct machine *m, struct exec *x, const struct request *r);
+void transaction_read_at_origin(struct machine *m, struct exec *x, const struct request *r,
+                                struct origin_reads *reads);
 
 /* --- transaction_long.c ----------------------------------------------------------------------- */
 

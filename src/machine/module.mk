@@ -4,7 +4,7 @@ libmachine_a_SOURCES = %D%/entry.h %D%/entry.c %D%/machine.h %D%/machine_interna
 	%D%/follow.h %D%/follow.c %D%/import_source.c %D%/replay.c %D%/source.h %D%/source.c %D%/waiters.h %D%/waiters_index.c %D%/waiters.c \
 	%D%/verify.h %D%/verify_rows.h %D%/verify.c %D%/rdb_export.h %D%/rdb_export.c \
 	%D%/script.h %D%/script.c %D%/script_route.c %D%/script_call.c %D%/script_rehearsal.c \
-	%D%/script_long.c %D%/transaction_long.c %D%/long_calls.h %D%/long_calls.c \
+	%D%/script_long.c %D%/transaction_long.c %D%/transaction_origin.c %D%/long_calls.h %D%/long_calls.c \
 	%D%/script_function.c %D%/script_lua.h %D%/script_lua.c %D%/script_lua_base.c \
 	%D%/script_lua_table.c %D%/script_lua_string.c %D%/script_lua_pattern.h \
 	%D%/script_lua_pattern.c %D%/script_lua_redis.c %D%/script_lua_reply.c \

@@ -6,6 +6,7 @@
 #include "machine/machine_internal.h"
 
 #include "base/panic.h"
+#include "command/room.h"
 #include "keyspace/object.h"
 
 static bool is_unchanged(struct exec *x, const struct watch *w)
@@ -51,7 +52,16 @@ static bool is_out_of_memory(struct machine *m, struct exec *x, const struct req
     return refused;
 }
 
-static void run_commands(struct machine *m, struct exec *x, const struct request *r)
+void transaction_end_command(struct exec *x, const struct reply *before, size_t size)
+{
+    if (x->is_taken)
+        long_read_leave_out(x, before, size);
+    else if (x->client != NULL && x->host->ran != NULL)
+        x->host->ran(x->host_context, x);
+}
+
+static void run_commands(struct machine *m, struct exec *x, const struct request *r,
+                         struct origin_reads *reads)
 {
     struct transaction_exit way = transaction_exit_begin(x, r);
     bool has_left = false;
@@ -62,6 +72,10 @@ static void run_commands(struct machine *m, struct exec *x, const struct request
             panic("command %u of a committed transaction is malformed", i);
         settings_refresh(&m->settings, m->keyspace);
         acl_refresh(m->acl, m->keyspace);
+        if (reads != NULL && transaction_leaves_to_origin(m, x, &command)) {
+            transaction_read_at_origin(m, x, &command, reads);
+            continue;
+        }
         const struct reply before = x->reply;
         const size_t size = before.out == NULL ? 0 : before.out->size;
         has_left = transaction_leaves_before(x, r, i, &way);
@@ -69,14 +83,12 @@ static void run_commands(struct machine *m, struct exec *x, const struct request
             exec_command(m, x, &command);
         if (x->is_taken && x->long_read == NULL) /* all of it waits for room */
             return;
-        if (x->is_taken)
-            long_read_leave_out(x, &before, size);
-        else if (x->client != NULL && x->host->ran != NULL)
-            x->host->ran(x->host_context, x);
+        transaction_end_command(x, &before, size);
     }
 }
 
-void transaction_exec(struct machine *m, struct exec *x, const struct request *r)
+void transaction_exec(struct machine *m, struct exec *x, const struct request *r,
+                      struct origin_reads *reads)
 {
     if (is_out_of_memory(m, x, r)) {
         reply_error(x, "EXECABORT Transaction discarded because of: OOM command not allowed when "
@@ -90,8 +102,12 @@ void transaction_exec(struct machine *m, struct exec *x, const struct request *r
     struct bounded begun;
     const bool is_bounded = bounded_begin(m, x, r, &begun);
     x->in_exec = true;
-    run_commands(m, x, r);
+    run_commands(m, x, r, reads);
     x->command = NULL;
+    if (reads != NULL && room_is_over(x)) { /* an error replaces all replies */
+        long_read_free(reads->long_read);
+        *reads = (struct origin_reads){0};
+    }
     if (is_bounded)
         bounded_end(m, x, &begun);
 }

@@ -87,7 +87,10 @@ static void done(struct job *job)
     if (j->error != NULL) {
         shard_refuse(s, &j->record, j->error);
     } else if (!j->has_run) {
-        shard_refuse(s, &j->record, "ERR this node stops, not executed");
+        shard_refuse(s, &j->record,
+                     long_read_is_executed(j->read)
+                         ? "UNCERTAIN this node stops, the request was executed, its reply is lost"
+                         : "ERR this node stops, not executed");
     } else if (j->record.came_back != READ_DONE) {
         reads_come_back(s, buf_bytes(&j->request), &j->record);
     } else if (slot != NULL) {

@@ -69,6 +69,8 @@ static bool write_output(struct conn *c)
         c->active_ms = c->server->now_ms;
         buf_consume(&c->out, (size_t)sent);
     }
+    if (c->out.size == 0 && c->reads_in_flight == 0) /* a late reply counts as a read's */
+        c->delays_stop = false;
     if (c->out.size == 0 && c->out.capacity > OUT_MEMORY_KEPT)
         outlet_release(c);
     outlet_note(c, sent > 0 ? (size_t)sent : 0);

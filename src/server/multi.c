@@ -13,6 +13,15 @@ static bool is_out_of_memory(const struct server *s)
     return settings_are_full(s->settings, shard_keyspace(s->shard));
 }
 
+static bool may_change_connection(const struct incoming *in)
+{
+    static const char *const harmless[] = {"info", "ping", "select", "time", "unwatch"};
+    for (size_t i = 0; i < ARRAY_COUNT(harmless); i++)
+        if (strcmp(in->info->name, harmless[i]) == 0)
+            return false;
+    return true;
+}
+
 enum dispatch multi_queue(struct incoming *in)
 {
     struct session *session = &in->conn->session;
@@ -35,7 +44,10 @@ enum dispatch multi_queue(struct incoming *in)
         return dispatch_reject(in,
                                "ERR a transaction may have 1048576 commands that take 1 GiB, not "
                                "more; it is discarded");
-    session->runs_alone |= dispatch_makes_exec_a_barrier(in);
+    if (dispatch_makes_exec_a_barrier(in)) {
+        session->runs_alone = true;
+        session->changes_connection |= may_change_connection(in);
+    }
     int64_t db;
     if (strcmp(in->info->name, "select") == 0 && bytes_to_int64(in->parsed[1], &db) && db >= 0 &&
         (uint64_t)db < in->conn->server->settings->databases)

@@ -128,7 +128,7 @@ static void count_parked(struct slot *slot)
 
 static bool holds_pushes_back(const struct conn *c, const struct slot *slot)
 {
-    return slot->is_done || (slot->is_late && c->tracker.is_on);
+    return slot->is_done || (slot->is_late && (c->tracker.is_on || slot->pushes.size > 0));
 }
 
 /* NULL: it follows none. */

@@ -76,6 +76,14 @@ static struct slot *slot_of(struct reply_slot *shard)
     return container_of(shard, struct slot, shard);
 }
 
+/* An EXEC that is a barrier, but leaves its connection as it is: as with WATCH. */
+static bool is_lone_exec(const struct slot *slot)
+{
+    const struct conn *c = slot->conn;
+    return c->state == CONN_ALONE && slot->next == NULL && slot->info->op == OP_EXEC &&
+           !c->session.changes_connection;
+}
+
 /* Invalidations that go to another connection cannot wait for a late reply. Nor can what follows
  * it in the log: a blocking write, or the keyspace events that would overtake a message. */
 static bool is_urgent(const struct slot *slot)
@@ -83,7 +91,7 @@ static bool is_urgent(const struct slot *slot)
     const struct conn *c = slot->conn;
     if (c->tracker.redirect != 0)
         return true;
-    return slot->flight == FLIGHT_WRITE &&
+    return slot->flight == FLIGHT_WRITE && !is_lone_exec(slot) &&
            (c->state != CONN_OPEN ||
             (postponed_any(c) && c->server->settings->notify_keyspace_events != 0));
 }
@@ -220,8 +228,11 @@ static void host_waits(void *context, struct reply_slot *shard)
 
 static void host_is_late(void *context, struct reply_slot *shard)
 {
-    (void)context;
-    slot_make_late(slot_of(shard));
+    const struct server *s = context;
+    struct slot *slot = slot_of(shard);
+    if (slot->flight == FLIGHT_WRITE && slot->info->op == OP_EXEC && !s->is_stopping)
+        slot->conn->delays_stop = true;
+    slot_make_late(slot);
 }
 
 static void take_to_log(struct slot *slot)

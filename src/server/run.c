@@ -16,6 +16,7 @@
 #include "server/server.h"
 
 #define STOP_MAX_US 10000000 /* an orderly end that takes longer is given up */
+#define STOP_REPLIES_US 5000000 /* of that time, for late replies */
 #define STOP_LOOK_US 10000
 #define PATIENCE_US 4000 /* with a sync; one that is done in place usually takes half at most */
 
@@ -203,10 +204,23 @@ static void announce(const struct server *s)
                  (unsigned long long)node_id(s->node), (unsigned long long)node_boot(s->node));
 }
 
+/* A transaction may have deleted what its reply holds. */
+static bool owes_replies(const struct server *s)
+{
+    for (struct queue_node *n = queue_first(&s->conns); n != NULL; n = queue_next(&s->conns, n)) {
+        const struct conn *c = container_of(n, struct conn, node);
+        if (c->delays_stop && (c->reads_in_flight > 0 || c->out.size > 0))
+            return true;
+    }
+    return false;
+}
+
 static void end_in_order(struct server *s)
 {
-    const uint64_t deadline_us = clock_boot_us() + STOP_MAX_US;
+    const uint64_t began_us = clock_boot_us(), deadline_us = began_us + STOP_MAX_US;
     server_stop(s);
+    while (owes_replies(s) && clock_boot_us() < began_us + STOP_REPLIES_US)
+        step(s);
     bool is_flushed = false;
     while (!(s->has_stopped && (is_flushed || s->status.flush_failed)) &&
            clock_boot_us() < deadline_us) {

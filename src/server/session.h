@@ -41,6 +41,7 @@ struct session {
     uint32_t flags_any;   /* of all queued commands, or-ed */
     bool only_reads;      /* nothing queued that is not CMD_READ, and no script */
     bool runs_alone;      /* something queued makes EXEC a barrier */
+    bool changes_connection; /* and may close it, or change what it is sent */
     struct buf queue;     /* queued commands, encoded */
     uint32_t *ends;       /* of each in queue */
     uint32_t queue_count, queue_capacity;

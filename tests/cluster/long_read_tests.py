@@ -58,7 +58,7 @@ def filled(cluster: Cluster) -> Node:
 
 
 def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
-    """In a transaction that writes they run in the data loop."""
+    """In a transaction with a CLIENT command they run in the data loop."""
     with Cluster(3, namespaces=False, options=["--cache-size", "8mb"]) as cluster:
         node = filled(cluster)
         client = Client(node.address)
@@ -68,11 +68,9 @@ def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
             client.send("GET", "new")
             got = client.receive()
             assert client.receive() == b"1"
-            client.call("MULTI")
-            client.call(*words)
-            client.call("DEL", "none")
-            assert client.call("EXEC") == [got, 0], words
+            assert send_at_once(client, "MULTI, %s, CLIENT GETNAME, EXEC" % " ".join(words))[-1] == [got, None], words
             assert worker_ns(node) > before, words
+            assert send_at_once(client, "MULTI, %s, DEL none, EXEC" % " ".join(words))[-1] == [got, 0], words
         before = worker_ns(node)
         draws = [client.call("SRANDMEMBER", "set", 2000) for _ in range(2)]
         assert worker_ns(node) > before and draws[0] != draws[1]
@@ -203,7 +201,7 @@ def very_many_cold_keys_or_elements_are_looked_up_by_a_worker() -> None:
         for command, prefix in (("MGET", "key:"), ("EXISTS", "key:"), ("TOUCH", "key:"), ("HMGET hash", m), ("SMISMEMBER set", m),
                                 ("ZMSCORE zset", m)):
             read = " ".join([command, *(prefix + str(number) for number in numbers)])
-            want = send_at_once(client, "MULTI, %s, DEL none, EXEC" % read)[-1][0]
+            want = send_at_once(client, "MULTI, %s, CLIENT GETNAME, EXEC" % read)[-1][0]
             for text, replies in ((read, [want]), ("MULTI, %s, GET new, EXEC" % read, [b"OK", b"QUEUED", b"QUEUED", [want, b"1"]])):
                 node.call("DEBUG", "RELOAD")
                 before = worker_ns(node)

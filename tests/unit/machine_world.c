@@ -251,7 +251,10 @@ struct request exec_words(struct world *w, const struct watch *watches, uint32_t
     exec_encode_watches(&b, watches, watch_count);
     args[count++] = arena_copy(&w->arena, buf_bytes(&b));
     for (; *commands != NULL; commands++) {
-        const struct request command = words(w, *commands);
+        struct request command = words(w, *commands);
+        const struct command *c = command_find(command.args, command.arg_count, NULL);
+        if (c != NULL && command_reads(c, command.args, command.arg_count))
+            command.flags = REQUEST_READ;
         buf_reset(&b);
         exec_encode_command(&b, &command);
         args[count++] = arena_copy(&w->arena, buf_bytes(&b));

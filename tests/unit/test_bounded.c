@@ -321,6 +321,69 @@ static void a_reply_that_its_client_may_not_leave_unsent_is_not_made(void **stat
     world_clear(&w);
 }
 
+/* The origin's reply. */
+static const char *both_exec(struct pair *p, const char *const *texts)
+{
+    const struct request exec = exec_words(&p->here, NULL, 0, texts);
+    apply_request_of(&p->there, &exec);
+    const char *reply = apply_request_of(&p->here, &exec);
+    assert_same(p, texts[0]);
+    assert_int_equal(machine_made_bytes(p->here.m), machine_made_bytes(p->there.m));
+    return reply;
+}
+
+static void from_level_19_on_only_the_origin_reads_large_keys(void **state)
+{
+    (void)state;
+    static const char *const reads[] = {
+        "LRANGE list 0 -1", "SMEMBERS set", "HGETALL hash", "ZUNION 1 zset", "XRANGE stream - +",
+        "GET big", "MGET big1 none big1", "DUMP list", "KEYS *", "SSCAN set 0"};
+    struct pair older, newer;
+    pair_init(&older, FEATURE_LEVEL_ORIGIN_READS - 1);
+    pair_init(&newer, FEATURE_LEVEL_ORIGIN_READS);
+    struct world *worlds[] = {&older.here, &older.there, &newer.here, &newer.there};
+    for (size_t i = 0; i < ARRAY_COUNT(worlds); i++)
+        set_setting(worlds[i], "apply-bytes-max", "64mb");
+    for (size_t i = 0; i < ARRAY_COUNT(reads); i++) {
+        const char *const texts[] = {reads[i], "SELECT 0", NULL};
+        const uint64_t older_made = machine_made_bytes(older.there.m);
+        const uint64_t made = machine_made_bytes(newer.there.m);
+        const uint64_t touched = keyspace_touched(newer.there.k);
+        const char *want = both_exec(&older, texts), *got = both_exec(&newer, texts);
+        assert_int_equal(newer.here.reply_size, older.here.reply_size);
+        assert_memory_equal(got, want, older.here.reply_size);
+        assert_true(machine_made_bytes(older.there.m) > older_made);
+        assert_int_equal(machine_made_bytes(newer.there.m), made);
+        assert_int_equal(keyspace_touched(newer.there.k), touched);
+    }
+    pair_clear(&older);
+    pair_clear(&newer);
+}
+
+static void what_the_origin_reads_is_bounded_and_changes_nothing(void **state)
+{
+    (void)state;
+    const char *const get = "GET big1";
+    struct pair p;
+    pair_init(&p, FEATURE_LEVEL_ORIGIN_READS);
+    const char *reply = both_exec(&p, (const char *[]){get, get, get, get, get, "DEL big1", NULL});
+    assert_memory_equal(reply, REFUSAL, strlen(REFUSAL));
+    both(&p, "SETRANGE half 600000 x");
+    reply = both_exec(&p, (const char *[]){"GET half", "DEL half", NULL});
+    assert_memory_equal(reply, REFUSAL, strlen(REFUSAL));
+
+    p.here.reply_size_max = 1000;
+    reply = both_exec(&p, (const char *[]){get, "LPOP numbers 2", NULL});
+    assert_non_null(strstr(reply, "*2\r\n-ERR the reply would leave"));
+    assert_non_null(strstr(reply, "\r\n*2\r\n$1\r\n1\r\n$1\r\n1\r\n"));
+
+    both(&p, "PEXPIRE big1 1000");
+    p.here.clock_ms = p.there.clock_ms += 2000;
+    assert_string_equal(both_exec(&p, (const char *[]){get, NULL}), "*1\r\n$-1\r\n");
+    assert_non_null(memmem(buf_data(&p.there.events), p.there.events.size, "expired big1", 12));
+    pair_clear(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -330,6 +393,8 @@ int main(void)
         cmocka_unit_test(what_a_request_brings_is_no_charge),
         cmocka_unit_test(requests_of_an_entry_share_its_room),
         cmocka_unit_test(below_level_4_nothing_is_refused),
+        cmocka_unit_test(from_level_19_on_only_the_origin_reads_large_keys),
+        cmocka_unit_test(what_the_origin_reads_is_bounded_and_changes_nothing),
         cmocka_unit_test(scripts_read_no_more_than_fits),
         cmocka_unit_test(a_reply_that_its_client_may_not_leave_unsent_is_not_made),
     };
