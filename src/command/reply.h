@@ -34,6 +34,12 @@ static inline void reply_set_limit(struct reply *r, size_t limit, size_t beside)
     r->size_max = limit - r->size_beside;
 }
 
+/* Bytes of *out from that position on; 0 if it lies beyond the end. */
+static inline size_t reply_size_from(const struct reply *r, size_t from)
+{
+    return r->out == NULL ? 0 : r->out->size - MIN(r->out->size, from);
+}
+
 /* The errors of a part that was made apart, and whether it was cut. */
 void reply_add_outcome(struct reply *r, const struct reply *part);
 

@@ -145,6 +145,7 @@ struct cache {
     struct buf loaded; /* the last value read from the store */
     struct buf *record; /* see cache_record(); or NULL */
     struct queue views; /* that are open */
+    size_t view_bytes;  /* that they have copied */
     bool read_only;
     void (*before_cut)(void *context);
     void *before_cut_context;

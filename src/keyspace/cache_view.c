@@ -13,6 +13,7 @@ enum { COPY_PUT, COPY_DEL, COPY_RANGE };
 
 struct cache_view {
     struct queue_node node; /* of cache.views */
+    struct cache *cache;
     struct kv *snapshot;
     struct buf prefixes; /* size:4 bytes ... */
     struct buf copies;   /* kind:1 size:4 key size:4 value, or the end of a range; ranges first */
@@ -94,10 +95,7 @@ static size_t pass_all(struct pass p, struct bytes prefixes)
 
 bool cache_has_room_for_a_view(const struct cache *c)
 {
-    size_t bytes = 0;
-    for (struct queue_node *n = queue_first(&c->views); n != NULL; n = queue_next(&c->views, n))
-        bytes += container_of(n, struct cache_view, node)->copied_bytes;
-    return bytes < MAX(c->size_bytes, COPIED_BYTES_MIN);
+    return c->view_bytes < MAX(c->size_bytes, COPIED_BYTES_MIN);
 }
 
 struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_t dirty_max,
@@ -106,6 +104,7 @@ struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_
     if (!cache_has_room_for_a_view(c) || pass_all((struct pass){.cache = c}, prefixes) > dirty_max)
         return NULL;
     struct cache_view *v = xcalloc(1, sizeof(*v));
+    v->cache = c;
     v->snapshot = kv_snapshot(c->kv);
     buf_append_bytes(&v->prefixes, prefixes);
     for (size_t i = 0; i < c->ranges.count; i++)
@@ -113,6 +112,7 @@ struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_
             append_copy(&v->copies, COPY_RANGE, c->ranges.all[i].from, c->ranges.all[i].to);
     pass_all((struct pass){.cache = c, .copies = &v->copies, .part_of = part_of}, prefixes);
     v->copied_bytes = v->copies.size;
+    c->view_bytes += v->copied_bytes;
     queue_push_back(&c->views, &v->node);
     return v;
 }
@@ -138,6 +138,7 @@ struct cache *cache_view_load(struct cache_view *v)
 
 void cache_view_close(struct cache_view *v)
 {
+    v->cache->view_bytes -= v->copied_bytes;
     queue_remove(&v->node);
     kv_close(v->snapshot);
     buf_clear(&v->prefixes);

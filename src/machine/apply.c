@@ -164,7 +164,7 @@ static void reply_late(struct run *run, struct exec *x, size_t begin)
 
 static void run_transaction(struct run *run, struct exec *x)
 {
-    const size_t begin = x->reply.out == NULL ? 0 : x->reply.out->size;
+    const size_t begin = reply_size_from(&x->reply, 0);
     struct origin_reads reads = {.long_rows = long_rows_of(run), .size_max = run->reply.size_max};
     transaction_exec(run->machine, x, run->request, &reads);
     x->reply.is_cut = reads.is_cut;

@@ -29,7 +29,6 @@
 #include "kv/kv.h"
 #include "kv/state_store.h"
 
-#define LINE_TIMES 8
 #define LINE_JOBS 512                     /* keep the readers at work through a long turn */
 #define LINE_BYTES_MAX ((size_t)64 << 20) /* a million rows; who needs further ones reads them */
 #define WHOLE_PASSES 2                    /* keys, elements; then mostly what the cache dropped: */
@@ -251,9 +250,7 @@ static struct fetch *begin(struct shard *s, struct bytes key, struct awaited awa
 
 static struct fetch_line *line_of(struct fetches *all, struct awaited awaited, uint32_t place)
 {
-    uint32_t n = 0;
-    for (; place >= LINE_TIMES && n < FETCH_LINES - 1; place /= LINE_TIMES)
-        n++;
+    const int n = job_place_class(place, FETCH_LINES);
     return is_for_entry(awaited) ? &all->entry_lines[n] : &all->other_lines[n];
 }
 

@@ -145,6 +145,15 @@ struct job {
     uint32_t place;
 };
 
+/* 0 for the places below 8, 1 for those below 64, and so on; below count. */
+static inline int job_place_class(uint32_t place, int count)
+{
+    int n = 0;
+    for (; place >= 8 && n < count - 1; place /= 8)
+        n++;
+    return n;
+}
+
 struct workers_port {
     void *context;
     void (*submit)(void *context, enum worker worker, struct job *job);

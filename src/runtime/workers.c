@@ -24,7 +24,6 @@
 #define SCRIPT_RUNNERS 2 /* each may take script-memory-max */
 #define READERS 16       /* what a disk is fast with */
 #define LANES 4
-#define LANE_TIMES 8 /* the first lane has so many places, each further one so many times more */
 #define THREADS (WORKERS - 5 + 2 * LONG_READERS + SCRIPT_RUNNERS + 2 * READERS)
 
 static const struct {
@@ -98,10 +97,7 @@ static void post(struct worker_thread *t)
 
 static struct mailbox *lane_of(const struct pool *p, const struct job *job)
 {
-    int lane = 0;
-    for (uint32_t place = job->place; place >= LANE_TIMES; place /= LANE_TIMES)
-        lane++;
-    return p->lanes[MIN(lane, p->lane_count - 1)];
+    return p->lanes[job_place_class(job->place, p->lane_count)];
 }
 
 static void give(struct pool *p, struct order order)

@@ -36,11 +36,6 @@ static void add(struct conn *c, enum command_log log, uint64_t bytes, struct byt
                                                       : s->config.large_reply_max_len));
 }
 
-static uint64_t reply_size(const struct reply *reply, size_t from)
-{
-    return reply->out == NULL ? 0 : reply->out->size - MIN(reply->out->size, from);
-}
-
 /* Who asks for the busiest keys wants to know, too. */
 static void note_cost(struct server *s, uint64_t ticks, uint64_t bytes)
 {
@@ -51,7 +46,7 @@ static void note_cost(struct server *s, uint64_t ticks, uint64_t bytes)
 void command_log_note(struct slot *slot, const struct reply *reply, uint64_t ticks)
 {
     const struct command_log_limits *limits = &slot->conn->server->log_limits;
-    const uint64_t made = reply_size(reply, slot->reply_from);
+    const uint64_t made = reply_size_from(reply, slot->reply_from);
     if (slot->info->op != OP_EXEC) /* its commands were noted one by one */
         note_cost(slot->conn->server, ticks, slot->request_bytes + made);
     const bool is_kept = (slot->info->command->flags & CMD_SKIP_SLOWLOG) == 0;
@@ -77,7 +72,7 @@ void command_log_note_part(struct server *s, const struct exec *x, size_t reply_
 {
     const struct command_log_limits *limits = &s->log_limits;
     const uint64_t asked = request_size_of(x);
-    const uint64_t made = x->is_in_worker ? x->worker_size : reply_size(&x->reply, reply_from);
+    const uint64_t made = x->is_in_worker ? x->worker_size : reply_size_from(&x->reply, reply_from);
     note_cost(s, ticks, asked + made);
     const bool is_large = asked >= limits->request_bytes || made >= limits->reply_bytes;
     if (!is_large || (x->command->flags & CMD_SKIP_SLOWLOG) != 0)

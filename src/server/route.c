@@ -175,10 +175,9 @@ static void finish_config(struct slot *slot, const struct reply *reply)
 }
 
 /* Rows that a rehearsal has brought into memory show in the reply alone. */
-static uint64_t work_of(struct slot *slot)
+static uint64_t work_of(const struct slot *slot, const struct reply *reply)
 {
-    const size_t size = slot_out(slot)->size;
-    return MAX(slot->shard.store_work, (size - MIN(size, slot->reply_from)) / CACHE_WORK_BYTES);
+    return MAX(slot->shard.store_work, reply_size_from(reply, slot->reply_from) / CACHE_WORK_BYTES);
 }
 
 static void host_reply_end(void *context, struct reply_slot *shard, const struct reply *reply,
@@ -214,7 +213,7 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
         session_forget_secrets(&c->session);
     const bool was_write = slot->flight == FLIGHT_WRITE;
     if (was_write)
-        write_window_note(&c->write_window, work_of(slot));
+        write_window_note(&c->write_window, work_of(slot, reply));
     slot_complete(slot);
     if (was_write && !c->server->status.is_alone)
         conn_answer(c); /* the client works while the replies of others are made */
