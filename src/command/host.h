@@ -52,7 +52,8 @@ struct exec_host {
     bool (*script_poll)(void *context, const struct exec *x, bool may_end);
     /* A run of it is over, whether or not that is the one which replies. Or NULL. */
     void (*script_ended)(void *context);
-    /* Whether begins() or ran() have to see each command of x->client's script. NULL: no. */
+    /* Whether begins() or ran() have to see each command of x->client's script, or ran() each of
+     * its transaction. NULL: no. */
     bool (*is_observed)(void *context, const struct exec *x);
     /* In place of ran() and refused(), for a script that ran in a worker. Or NULL. */
     void (*counted)(void *context, const struct call_count *count);

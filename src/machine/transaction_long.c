@@ -72,6 +72,21 @@ static uint32_t first_for_worker(struct exec x, const struct request *r, uint32_
     return first;
 }
 
+/* The commands in x.args take effect now: from here on their keys are tracked. */
+static void tell_beginnings(struct exec x)
+{
+    const struct bytes *commands = x.args;
+    const uint32_t count = x.arg_count;
+    struct arena arena;
+    arena_init(&arena);
+    x.arena = &arena;
+    for (uint32_t i = 0; i < count && take_command(&x, commands[i]); i++) {
+        x.host->begins(x.host_context, &x);
+        arena_reset(&arena);
+    }
+    arena_clear(&arena);
+}
+
 struct transaction_exit transaction_exit_begin(const struct exec *x, const struct request *r)
 {
     if (r->arg_count <= 2 || x->is_replayed || !long_calls_are_possible(x))
@@ -106,6 +121,8 @@ bool transaction_leaves_before(struct exec *x, const struct request *r, uint32_t
     x->arg_count = r->arg_count - next;
     if (!long_read_takes_state(x, work) || x->long_read == NULL)
         return x->is_taken;
+    if (x->client != NULL && x->host->begins != NULL)
+        tell_beginnings(*x);
     struct long_calls *calls = xmalloc(sizeof(*calls));
     long_calls_init(calls, x, (struct long_task){run_in_worker, task_free});
     long_read_set_task(x->long_read, &calls->task);

@@ -356,6 +356,8 @@ static bool host_is_observed(void *context, const struct exec *x)
 {
     const struct server *s = context;
     const struct conn *c = x->client;
+    if (x->in_exec) /* MONITOR has shown its commands when they were queued */
+        return s->hot_keys.is_on;
     return c->tracker.is_on || s->hot_keys.is_on || !queue_is_empty(&s->monitors) ||
            (s->settings->notify_keyspace_events & EVENT_KEY_MISS) != 0;
 }

@@ -79,8 +79,16 @@ def long_transactions_are_counted_and_judged_as_others() -> None:
 
         tracker = Client(node.address)
         tracker.call("CLIENT", "TRACKING", "ON")
-        assert transaction(tracker, [*MUCH, ["STRLEN", "key:7"]])[-1] == 1000
+        assert in_worker(node, tracker, [["STRLEN", "key:7"]]) == [1000]
         assert node.info("stats")["tracking_total_keys"] == "2"
+
+        listener, monitor = Client(node.address), Client(node.address)
+        node.call("CONFIG", "SET", "notify-keyspace-events", "Em")
+        listener.call("SUBSCRIBE", "__keyevent@0__:keymiss")
+        monitor.call("MONITOR")
+        assert in_worker(node, tracker, [["EXISTS", "key:7", "absent"]]) == [1]
+        assert listener.receive()[-1] == b"absent"
+        assert [monitor.receive() for _ in range(len(MUCH) + 2)][-1].endswith(b'"EXISTS" "key:7" "absent"')
 
 
 TESTS = [every_read_ends_a_long_transaction_as_it_ends_a_short_one, long_transactions_are_counted_and_judged_as_others]
