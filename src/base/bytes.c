@@ -103,3 +103,21 @@ struct bytes bytes_from_uint64(uint64_t value, char digits[static INT64_DIGITS])
     const size_t at = digits_backwards(value, digits);
     return bytes_of(digits + at, INT64_DIGITS - 1 - at);
 }
+
+size_t bytes_array_size(const struct bytes *array, size_t count)
+{
+    size_t size = count * sizeof(*array);
+    for (size_t i = 0; i < count; i++)
+        size += array[i].size;
+    return size;
+}
+
+void bytes_array_copy(struct bytes *to, const struct bytes *from, size_t count)
+{
+    uint8_t *at = (uint8_t *)&to[count];
+    for (size_t i = 0; i < count; at += from[i++].size) {
+        to[i] = bytes_of(at, from[i].size);
+        if (from[i].size > 0)
+            memcpy(at, from[i].data, from[i].size);
+    }
+}

@@ -102,4 +102,8 @@ static inline int hex_digit(uint8_t c)
 struct bytes bytes_from_int64(int64_t value, char digits[static INT64_DIGITS]);
 struct bytes bytes_from_uint64(uint64_t value, char digits[static INT64_DIGITS]);
 
+/* A copy of an array with all its bytes behind it, in one piece of memory of that size. */
+size_t bytes_array_size(const struct bytes *array, size_t count);
+void bytes_array_copy(struct bytes *to, const struct bytes *from, size_t count);
+
 #endif

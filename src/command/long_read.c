@@ -18,7 +18,7 @@
 #define LOOKUP_ROWS 16 /* of a walk take as long as one look-up in the store */
 #define MISSES_MAX 32  /* look-ups in the store, after which a worker may do all of them */
 #define KEYS_KEPT 4096 /* whose rows a worker keeps in memory */
-#define PARTS_MAX 16   /* each holds a view; further ones run in the data loop */
+#define MANY_PARTS 15
 
 /* One command. */
 struct part {
@@ -28,13 +28,13 @@ struct part {
     struct exec exec;
     struct settings settings;
     struct prng chance;
-    struct arena arena;
-    size_t at; /* where its reply belongs in the frame */
+    size_t at;           /* where its reply belongs in the frame */
+    struct bytes args[]; /* their bytes follow */
 };
 
 struct long_read {
-    struct part *parts[PARTS_MAX];
-    uint32_t count;
+    struct part **parts; /* each holds a view: cache_has_room_for_a_view() bounds them */
+    uint32_t count, capacity;
     uint64_t work;
     struct long_task *task;
     bool is_transaction, is_executed;
@@ -60,8 +60,7 @@ static struct view *view_of_keys(struct exec *x, size_t dirty_max)
 
 static bool is_long(const struct exec *x, uint64_t work)
 {
-    return x->long_rows > 0 && work >= x->long_rows &&
-           (x->long_read == NULL || x->long_read->count < PARTS_MAX);
+    return x->long_rows > 0 && work >= x->long_rows;
 }
 
 /* It is taken without a part. */
@@ -71,6 +70,16 @@ static bool waits_for_room(struct exec *x, uint64_t work)
     return x->is_taken = x->long_read == NULL && (x->full_kinds >> x->awaited_kind & 1) != 0;
 }
 
+static void append_part(struct long_read *r, struct part *p)
+{
+    if (r->count == r->capacity) {
+        r->capacity = MAX(1, 2 * r->capacity);
+        r->parts = xrealloc(r->parts, r->capacity * sizeof(struct part *));
+    }
+    *p = (struct part){.read = r};
+    r->parts[r->count++] = p;
+}
+
 static bool add_part(struct exec *x, uint64_t work, struct view *view)
 {
     if (view == NULL)
@@ -78,21 +87,17 @@ static bool add_part(struct exec *x, uint64_t work, struct view *view)
     const struct exec *whole = x->in_script ? x->script : x;
     if (x->long_read == NULL)
         x->long_read = xcalloc(1, sizeof(*x->long_read));
-    struct part *p = xcalloc(1, sizeof(*p));
-    p->read = x->long_read;
-    p->read->parts[p->read->count++] = p;
+    struct part *p = xmalloc(sizeof(*p) + bytes_array_size(whole->args, whole->arg_count));
+    append_part(x->long_read, p);
     p->read->work += work;
     p->view = view;
     p->run = whole->command->run;
     p->settings = *x->settings;
-    arena_init(&p->arena);
-    struct bytes *args = arena_alloc(&p->arena, whole->arg_count * sizeof(*args));
-    for (uint32_t i = 0; i < whole->arg_count; i++)
-        args[i] = arena_copy(&p->arena, whole->args[i]);
+    bytes_array_copy(p->args, whole->args, whole->arg_count);
     p->exec = (struct exec){
         .settings = &p->settings,
         .command = whole->command,
-        .args = args,
+        .args = p->args,
         .arg_count = whole->arg_count,
         .db = whole->db,
         .chance = &p->chance,
@@ -247,9 +252,9 @@ bool long_read_takes_state(struct exec *x, uint64_t rows)
     return add_part(x, rows, view_open_state(x->keyspace));
 }
 
-bool long_read_has_one_part_left(const struct long_read *r)
+bool long_read_has_many_parts(const struct long_read *r)
 {
-    return r->count == PARTS_MAX - 1;
+    return r->count >= MANY_PARTS;
 }
 
 void long_read_set_task(struct long_read *r, struct long_task *task)
@@ -402,9 +407,9 @@ void long_read_free(struct long_read *r)
         return;
     for (uint32_t i = 0; i < r->count; i++) {
         view_close(r->parts[i]->view);
-        arena_clear(&r->parts[i]->arena);
         free(r->parts[i]);
     }
+    free(r->parts);
     if (r->task != NULL)
         r->task->free(r->task);
     buf_clear(&r->frame);

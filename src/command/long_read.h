@@ -76,7 +76,7 @@ void long_read_set_run(struct exec *x, void (*run)(struct exec *x));
 uint64_t long_read_rows_of_state(const struct exec *x);
 /* As long_read_takes(), on such a view. */
 bool long_read_takes_state(struct exec *x, uint64_t rows);
-bool long_read_has_one_part_left(const struct long_read *r);
+bool long_read_has_many_parts(const struct long_read *r);
 /* What the worker runs for the last part, of a script or transaction; freed with its read. */
 struct long_task {
     void (*run)(struct long_task *task, struct exec *x);

@@ -20,7 +20,7 @@ struct rehearsal {
     const struct command *command;
     struct settings settings;
     uint8_t hash_key[SIPHASH_KEY_SIZE];
-    uint64_t seed, store_version, now_ms;
+    uint64_t seed, store_version, now_ms, long_rows;
     struct buf rows; /* cache_record() */
     struct slot_keys slot;
     uint32_t tag;
@@ -31,15 +31,13 @@ struct rehearsal {
 struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed, uint32_t tag)
 {
     CHECK(x->command->walks || x->command->write_walks > 0);
-    size_t size = sizeof(struct rehearsal) + x->arg_count * sizeof(struct bytes);
-    for (uint32_t i = 0; i < x->arg_count; i++)
-        size += x->args[i].size;
-    struct rehearsal *r = xmalloc(size);
+    struct rehearsal *r = xmalloc(sizeof(*r) + bytes_array_size(x->args, x->arg_count));
     *r = (struct rehearsal){.command = x->command,
                             .settings = *x->settings,
                             .seed = seed,
                             .store_version = cache_store_version(keyspace_cache(x->keyspace)),
                             .now_ms = keyspace_now(x->keyspace),
+                            .long_rows = x->long_rows > 0 ? x->long_rows : LONG_READ_ROWS,
                             .tag = tag,
                             .db = x->db,
                             .level = x->level,
@@ -50,12 +48,7 @@ struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed, uint32_t ta
         prng_seed(&chance, seed);
         r->slot = keyspace_random_slot(x->keyspace, x->db, &chance);
     }
-    uint8_t *to = (uint8_t *)&r->args[r->arg_count];
-    for (uint32_t i = 0; i < x->arg_count; to += x->args[i++].size) {
-        r->args[i] = bytes_of(to, x->args[i].size);
-        if (x->args[i].size > 0)
-            memcpy(to, x->args[i].data, x->args[i].size);
-    }
+    bytes_array_copy(r->args, x->args, x->arg_count);
     return r;
 }
 
@@ -100,7 +93,7 @@ static void run_on(struct rehearsal *r, struct keyspace *keyspace)
         .host = &host,
         .level = r->level,
         .made_max = LONG_READ_BYTES,
-        .long_rows = LONG_READ_ROWS,
+        .long_rows = r->long_rows,
         .rehearsal = r,
     };
     if (r->command->walks) {

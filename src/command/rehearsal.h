@@ -19,7 +19,7 @@ struct kv;
 struct rehearsal;
 
 /* Of x's command, arguments, database, settings, level and time, which are copied. It draws by
- * seed. tag is the caller's. */
+ * seed, and ends at a read of x->long_rows (0: LONG_READ_ROWS). tag is the caller's. */
 struct rehearsal *rehearsal_new(const struct exec *x, uint64_t seed, uint32_t tag);
 uint32_t rehearsal_tag(const struct rehearsal *r);
 /* By any thread, on a snapshot of the state store. It ends early where the read is a long one

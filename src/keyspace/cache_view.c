@@ -8,6 +8,7 @@
 #define GROUP_KEY offsetof(struct group, key)
 
 #define COPIED_BYTES_MIN ((size_t)16 << 20) /* that views may have, however small the cache */
+#define VIEW_BYTES 4096 /* about what one takes without rows, with the read that holds it */
 
 enum { COPY_PUT, COPY_DEL, COPY_RANGE };
 
@@ -111,7 +112,7 @@ struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_
         if (c->ranges.all[i].epoch > c->clean_epoch)
             append_copy(&v->copies, COPY_RANGE, c->ranges.all[i].from, c->ranges.all[i].to);
     pass_all((struct pass){.cache = c, .copies = &v->copies, .part_of = part_of}, prefixes);
-    v->copied_bytes = v->copies.size;
+    v->copied_bytes = VIEW_BYTES + v->copies.size;
     c->view_bytes += v->copied_bytes;
     queue_push_back(&c->views, &v->node);
     return v;

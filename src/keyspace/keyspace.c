@@ -304,9 +304,7 @@ bool keyspace_met_due(const struct keyspace *k, struct buf *names)
 /* Of the databases only those that are there: scripts pay for it. */
 static void copy_counters(struct counters *to, const struct counters *from)
 {
-    memcpy(to, from,
-           offsetof(struct counters, databases) +
-               from->database_count * sizeof(from->databases[0]));
+    memcpy(to, from, counters_size(from));
 }
 
 void keyspace_savepoint_begin(struct keyspace *k)

@@ -33,6 +33,12 @@ struct counters {
     struct database databases[DATABASES_MAX];
 };
 
+/* Up to the last database that is there. */
+static inline size_t counters_size(const struct counters *n)
+{
+    return offsetof(struct counters, databases) + n->database_count * sizeof(n->databases[0]);
+}
+
 /* On their way through the purge (graveyard.c). */
 struct graves {
     struct buf listed;       /* struct grave each */

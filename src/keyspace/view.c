@@ -8,7 +8,13 @@
 
 struct view {
     struct cache_view *rows;
-    struct keyspace *keyspace; /* without a cache until it is entered; NULL once it was left */
+    struct keyspace *keyspace; /* only while it is entered: thousands of views may wait */
+    uint8_t hash_key[SIPHASH_KEY_SIZE];
+    struct applied applied;
+    uint64_t now;
+    enum due_rule due_rule;
+    size_t counters_size;
+    uint8_t counters[];
 };
 
 static void add_key(struct keyspace *k, uint32_t db, struct bytes name, struct buf *prefixes)
@@ -47,14 +53,15 @@ static struct view *view_of(const struct keyspace *k, struct cache_view *rows)
 {
     if (rows == NULL)
         return NULL;
-    struct view *v = xmalloc(sizeof(*v));
-    struct keyspace *copy = xcalloc(1, sizeof(*copy));
-    memcpy(copy->hash_key, k->hash_key, sizeof(k->hash_key));
-    copy->applied = k->applied;
-    copy->now_counters = k->now_counters;
-    copy->now = k->now;
-    copy->due_rule = k->due_rule;
-    *v = (struct view){rows, copy};
+    const size_t size = counters_size(&k->now_counters);
+    struct view *v = xmalloc(sizeof(*v) + size);
+    *v = (struct view){.rows = rows,
+                       .applied = k->applied,
+                       .now = k->now,
+                       .due_rule = k->due_rule,
+                       .counters_size = size};
+    memcpy(v->hash_key, k->hash_key, sizeof(k->hash_key));
+    memcpy(v->counters, &k->now_counters, size);
     return v;
 }
 
@@ -119,15 +126,20 @@ struct view *view_open(struct keyspace *k, uint32_t db, const struct bytes *name
 void view_close(struct view *v)
 {
     cache_view_close(v->rows);
-    free(v->keyspace);
     free(v);
 }
 
 struct keyspace *view_enter(struct view *v)
 {
-    v->keyspace->cache = cache_view_load(v->rows);
-    keyspace_read_begin(v->keyspace, v->keyspace->now);
-    return v->keyspace;
+    struct keyspace *k = xcalloc(1, sizeof(*k));
+    memcpy(k->hash_key, v->hash_key, sizeof(k->hash_key));
+    memcpy(&k->now_counters, v->counters, v->counters_size);
+    k->applied = v->applied;
+    k->now = v->now;
+    k->due_rule = v->due_rule;
+    k->cache = cache_view_load(v->rows);
+    keyspace_read_begin(k, k->now);
+    return v->keyspace = k;
 }
 
 struct keyspace *view_stored(struct kv *snapshot, const uint8_t hash_key[SIPHASH_KEY_SIZE])

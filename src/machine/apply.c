@@ -153,6 +153,15 @@ static uint64_t long_rows_of(const struct run *run)
     return may_be_long ? o->host->long_rows(o->context, run->ordinal) : 0;
 }
 
+uint64_t apply_long_rows(const struct machine *m, uint64_t rows)
+{
+    const struct cache *cache = keyspace_cache(m->keyspace);
+    if (rows == 0 || cache_has_all(cache))
+        return rows;
+    const uint64_t shared = rows / APPLY_SHARED_PART, least = MAX(rows / APPLY_LEAST_PART, 1);
+    return MAX(shared - MIN(shared, cache_store_work(cache) - m->entry_store_work), least);
+}
+
 /* x->long_read makes the reply, which began at begin. */
 static void reply_late(struct run *run, struct exec *x, size_t begin)
 {
@@ -185,7 +194,7 @@ static void run_riding_read(struct run *run, struct exec *x)
         return;
     const size_t begin = x->reply.out->size;
     x->reply.size_max = run->reply.size_max;
-    x->long_rows = long_rows_of(run);
+    x->long_rows = apply_long_rows(m, long_rows_of(run));
     x->chance = &m->local_chance;
     keyspace_read_begin(m->keyspace, keyspace_now(m->keyspace));
     import_source_begin(m, r);

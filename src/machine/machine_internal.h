@@ -37,6 +37,7 @@ struct machine {
     uint64_t entry_made;        /* by the requests of this entry that are bounded */
     uint64_t entry_instructions; /* of its scripts */
     uint64_t entry_read_bytes;  /* of the keys that its transactions leave to the origin */
+    uint64_t entry_store_work;  /* cache_store_work() at its beginning; differs between nodes */
     uint64_t room_taken;        /* of apply-bytes-max, by those who share it with the next one */
     uint64_t duplicates, expiries, made_bytes;
     struct scripts *scripts;
@@ -109,6 +110,13 @@ static inline bool entry_is_own(const struct machine *m, const struct entry_head
 void apply_request(struct run *run);
 /* The same for a request put together from parts, in place of the part's own. */
 void apply_kind(struct run *run, struct exec *x);
+
+/* exec.long_rows of the next read that only the origin runs, from the host's. No entry can pause,
+ * so with data beyond the cache its reads share a part of these rows; after that, any read that is
+ * worth a view is long. */
+#define APPLY_SHARED_PART 4
+#define APPLY_LEAST_PART 64
+uint64_t apply_long_rows(const struct machine *m, uint64_t rows);
 
 /* Fills *x for a request; reply, client and chance are the caller's. */
 void exec_begin(struct machine *m, struct exec *x, const struct request *r);
@@ -225,6 +233,9 @@ void transaction_end_command(struct exec *x, const struct reply *before, size_t 
 
 /* --- transaction_origin.c --------------------------------------------------------------------- */
 
+/* By the command alone; its keys decide. */
+bool transaction_may_leave_to_origin(const struct machine *m, const struct command *command,
+                                     const struct request *r);
 /* Before each command r, alike on all nodes. true: transaction_read_at_origin() is to run it. */
 bool transaction_leaves_to_origin(struct machine *m, struct exec *x, const struct request *r);
 void transaction_read_at_origin(struct machine *m, struct exec *x, const struct request *r,

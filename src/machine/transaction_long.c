@@ -100,7 +100,7 @@ static uint64_t work_of_rest(const struct exec *x, const struct request *r, uint
 {
     const struct cache *cache = keyspace_cache(x->keyspace);
     uint64_t done = cache_store_work(cache) - way->work;
-    if (x->long_read != NULL && long_read_has_one_part_left(x->long_read))
+    if (x->long_read != NULL && long_read_has_many_parts(x->long_read))
         done += long_read_work(x->long_read);
     else if (done < x->long_rows || cache_has_all(cache) || done < long_read_rows_of_state(x))
         return 0;

@@ -16,7 +16,7 @@
 #include "command/room.h"
 #include "keyspace/object.h"
 
-#define LARGE_BYTES ((uint64_t)256 << 10) /* smaller keys have no long read's rows */
+#define LARGE_BYTES 4096 /* most smaller keys are one row, which all nodes have read by then */
 /* Parts of apply-bytes-max. The keys of all such reads of an entry may take the whole. */
 #define COMMAND_PART 2 /* a byte of a reply is charged twice */
 #define NAMES_PART 16  /* KEYS and SCAN count at most so much: the size of names is not known */
@@ -58,13 +58,20 @@ static uint64_t bytes_of_keys(struct exec *x, const struct request *r, const str
     return bytes;
 }
 
+bool transaction_may_leave_to_origin(const struct machine *m, const struct command *command,
+                                     const struct request *r)
+{
+    return m->level >= FEATURE_LEVEL_ORIGIN_READS && (r->flags & REQUEST_READ) &&
+           is_listed(command);
+}
+
 bool transaction_leaves_to_origin(struct machine *m, struct exec *x, const struct request *r)
 {
     struct key_list keys;
-    if (x->level < FEATURE_LEVEL_ORIGIN_READS || !(r->flags & REQUEST_READ) || room_is_over(x))
+    if (!(r->flags & REQUEST_READ) || room_is_over(x))
         return false;
     const struct command *command = ahead_keys(m, r, &keys);
-    if (command == NULL || !is_listed(command))
+    if (command == NULL || !transaction_may_leave_to_origin(m, command, r))
         return false;
     const uint64_t bytes = bytes_of_keys(x, r, &keys), all = x->settings->apply_bytes_max;
     if (bytes < LARGE_BYTES || bytes > all / COMMAND_PART || m->entry_read_bytes + bytes > all)
@@ -83,7 +90,7 @@ void transaction_read_at_origin(struct machine *m, struct exec *x, const struct 
     read.made_max = 0;
     read.reply.size_max = reads->size_max;
     read.chance = &m->local_chance;
-    read.long_rows = reads->long_rows;
+    read.long_rows = apply_long_rows(m, reads->long_rows);
     read.long_read = reads->long_read;
     keyspace_read_begin(m->keyspace, keyspace_now(m->keyspace));
     exec_command(m, &read, r);

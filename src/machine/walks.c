@@ -55,10 +55,7 @@ static bool may_be_cold(struct machine *m, const struct request *r, const struct
 
 static bool is_short(const struct request *r)
 {
-    size_t size = 0;
-    for (uint32_t i = 0; i < r->arg_count; i++)
-        size += sizeof(r->args[i]) + r->args[i].size;
-    return size <= ARGS_BYTES_MAX;
+    return bytes_array_size(r->args, r->arg_count) <= ARGS_BYTES_MAX;
 }
 
 /* The read that comes to the same rows as the write r. */
@@ -86,7 +83,18 @@ static struct request read_like(struct machine *m, const struct request *r, cons
 struct walk_finder {
     const struct cold_walks *walks;
     uint64_t seed;
+    uint32_t *entry_reads; /* handed out so far; NULL: the request is in no entry */
+    bool rides;
 };
+
+/* All wait for the rehearsals of an entry. They are in vain for reads that workers take
+ * (apply_long_rows()), but for the first: that tells whether walks sleep. */
+static bool may_be_long(const struct machine *m, const struct command *command,
+                        const struct request *r, const struct walk_finder *f)
+{
+    return f->entry_reads != NULL && (f->rides || transaction_may_leave_to_origin(m, command, r)) &&
+           (*f->entry_reads)++ > 0;
+}
 
 static bool hand_out(struct machine *m, const struct command *command, const struct request *r,
                      const struct walk_finder *f)
@@ -94,6 +102,8 @@ static bool hand_out(struct machine *m, const struct command *command, const str
     struct exec x;
     exec_begin(m, &x, r);
     x.command = command;
+    if (may_be_long(m, command, r, f))
+        x.long_rows = LONG_READ_ROWS / APPLY_LEAST_PART;
     return f->walks->take(f->walks->context, rehearsal_new(&x, f->seed, 0));
 }
 
@@ -183,7 +193,7 @@ static bool of_request(struct machine *m, const struct request *r, const struct 
 
 void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks)
 {
-    of_request(m, r, &(struct walk_finder){walks, walks_seed(m, walks->number)});
+    of_request(m, r, &(struct walk_finder){walks, .seed = walks_seed(m, walks->number)});
     arena_reset(&m->arena);
 }
 
@@ -197,10 +207,13 @@ void machine_tell_entry_walks(struct machine *m, struct bytes payload,
     if (entry_decode(payload, &head, &reader, &e) != STATUS_OK)
         return;
     const bool is_origin = entry_is_own(m, &head);
-    for (uint32_t i = 0; i < head.count && request_decode(&reader, &m->arena, &r); i++)
-        if ((is_origin || !(r.flags & REQUEST_READ)) &&
-            !of_request(m, &r, &(struct walk_finder){walks, request_seed(&head, i + 1)}))
+    uint32_t reads = 0;
+    for (uint32_t i = 0; i < head.count && request_decode(&reader, &m->arena, &r); i++) {
+        const struct walk_finder f = {walks, request_seed(&head, i + 1), &reads,
+                                      (r.flags & REQUEST_READ) != 0};
+        if ((is_origin || !f.rides) && !of_request(m, &r, &f))
             break;
+    }
     arena_reset(&m->arena);
 }
 

@@ -277,7 +277,10 @@ static uint64_t long_rows(void *context, uint32_t ordinal)
 static void is_long(void *context, uint32_t ordinal, struct long_read *read)
 {
     struct shard *s = context;
-    long_reads_begin(s, read, batch_record(s->applying, ordinal - 1), NULL, false);
+    struct record *record = batch_record(s->applying, ordinal - 1);
+    if (record->slot != NULL)
+        record->slot->store_work = long_read_work(read);
+    long_reads_begin(s, read, record, NULL, false);
 }
 
 void apply_host(const struct exec_host *exec, struct machine_host *host)

@@ -31,7 +31,8 @@ struct reply_slot {
     bool is_urgent;    /* set by the host, in reply_begin at the latest: it may not be late */
     bool is_last;      /* the same: no later request of its owner is in flight */
     uint64_t worker_us; /* set by the shard: so long it ran in a worker, before reply_begin */
-    uint64_t store_work; /* the same, before reply_end: cache_store_work() of its apply */
+    uint64_t store_work; /* the same, before reply_end: cache_store_work() of its apply; before
+                            is_late: what is left to the worker */
 };
 
 /* What comes from other data halves, in the order of its sender (shard_relay). */

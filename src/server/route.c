@@ -229,8 +229,10 @@ static void host_is_late(void *context, struct reply_slot *shard)
 {
     const struct server *s = context;
     struct slot *slot = slot_of(shard);
-    if (slot->flight == FLIGHT_WRITE && slot->info->op == OP_EXEC && !s->is_stopping)
-        slot->conn->delays_stop = true;
+    if (slot->flight == FLIGHT_WRITE) {
+        write_window_note(&slot->conn->write_window, shard->store_work);
+        slot->conn->delays_stop |= slot->info->op == OP_EXEC && !s->is_stopping;
+    }
     slot_make_late(slot);
 }
 

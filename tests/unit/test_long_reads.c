@@ -185,7 +185,7 @@ static void assert_replies(struct sw_request *r, const char *head, int times, co
     buf_clear(&want);
 }
 
-/* Each command but the first is long by itself, and they are more than may have a view. */
+/* Each command but the first is long by itself; so many that the rest share a view. */
 static void the_rest_of_a_transaction_sees_the_moment_of_its_beginning(void **state)
 {
     (void)state;
@@ -244,6 +244,34 @@ static void a_worker_reads_the_large_strings_of_many_keys(void **state)
     end(&w, &r, 1);
 }
 
+/* Each reads 10 rows, a tenth of a long read. */
+static void the_reads_of_an_entry_share_a_part_of_one_long_read(void **state)
+{
+    (void)state;
+    static struct sw_request r[CLIENTS];
+    struct sw_world w;
+    char text[64];
+    begin(&w);
+    w.options.cache_bytes = 1; /* each command reads the store */
+    sw_crash(&w, KV_MEM_POWER_LOSS);
+    sw_settle(&w);
+    for (int i = 0; i < CLIENTS; i++) {
+        r[i].slot.owner = &r[i];
+        snprintf(text, sizeof(text), "LRANGE l %d %d", i % 60 * 10, i % 60 * 10 + 9);
+        sw_ride(&w, &r[i], text);
+    }
+    sw_write(&w, NULL, "DEL l");
+    run_readers(&w);
+    assert_true(r[0].done);
+    assert_in_range(w.shard->long_count, CLIENTS - 3, CLIENTS - 1);
+    fetch_all(&w);
+    for (int i = 0; i < CLIENTS; i++) {
+        assert_replies(&r[i], "*10\r\n", 10, "$1\r\ne\r\n", "");
+        assert_true(r[i].slot.store_work >= 10); /* what paces its connection */
+    }
+    end(&w, r, CLIENTS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -254,6 +282,7 @@ int main(void)
         cmocka_unit_test(the_rest_of_a_transaction_sees_the_moment_of_its_beginning),
         cmocka_unit_test(a_transaction_stays_for_a_command_that_needs_the_loop),
         cmocka_unit_test(a_worker_reads_the_large_strings_of_many_keys),
+        cmocka_unit_test(the_reads_of_an_entry_share_a_part_of_one_long_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
