@@ -112,6 +112,7 @@ struct exec {
     bool lacks_level;                /* an option was met that is there from a higher one on */
     uint64_t made, made_max;         /* bytes of replies and copies; room.h. made_max 0: no bound */
     uint64_t long_rows;              /* from so many on a read is long (long_read.h); 0: never */
+    uint64_t value_rows;             /* the same for long_read_takes_value() */
     struct long_read *long_read;     /* it was: what is left for a worker */
     uint8_t full_kinds;              /* a bit for each enum long_kind that waits for room instead */
     uint8_t awaited_kind;            /* it does: is_taken without a long_read */

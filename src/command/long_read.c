@@ -137,6 +137,22 @@ bool long_read_takes_part(struct exec *x, const struct object *o, uint64_t count
     return count > 0 && long_read_takes(x, count, o->size_bytes / o->count * count);
 }
 
+bool long_read_takes_value(struct exec *x, const struct object *o, command_run *get)
+{
+    if (x->value_rows == 0 || o->count == 0 || x->made_max > 0) /* all nodes charge alike */
+        return false;
+    struct prng chance = *x->chance; /* the other nodes draw nothing */
+    struct exec read = *x;
+    read.chance = &chance;
+    read.long_rows = x->value_rows;
+    keyspace_read_begin(x->keyspace, keyspace_now(x->keyspace));
+    const bool is_taken = long_read_takes_part(&read, o, o->count);
+    keyspace_read_end(x->keyspace);
+    x->long_read = read.long_read;
+    long_read_set_run(x, get);
+    return is_taken;
+}
+
 /* Of a key's own row, about. Only strings are larger there than a packed collection. */
 static uint64_t mean_row_bytes(const struct exec *x, uint64_t keys)
 {

@@ -7,7 +7,7 @@
  * In a transaction each such command has its own view, and its reply is put between those of the
  * others; if it has only reads, many commands that read much together share one view
  * (machine/transaction_long.c). A command of a script takes its whole script along
- * (machine/script_long.c). No command that all nodes run is long.
+ * (machine/script_long.c). Of a command that all nodes run, only the reply can be long.
  * It may use its arguments, the settings, chance and its keys, but not the host. */
 
 #ifndef COMMAND_LONG_READ_H
@@ -53,6 +53,10 @@ static inline bool long_read_takes_rest(struct exec *x, const struct object *o, 
     return (count & (count - 1)) == 0 && long_read_takes_part(x, o, 2 * count);
 }
 
+/* For a write whose whole reply is the string o of its first argument, before it changes that.
+ * true: a worker makes the reply by get. The write goes on either way. */
+bool long_read_takes_value(struct exec *x, const struct object *o, command_run *get);
+
 /* Look-ups of many keys, or of many elements of the command's one key. They begin in the data
  * loop, whose cache mostly has them; a worker takes over if it lacks some and many are left. */
 struct lookups {
@@ -96,7 +100,7 @@ bool long_read_goes_on(const struct exec *x);
 
 /* After a command of a transaction that was taken. before, size: of the reply when it began. */
 void long_read_leave_out(struct exec *x, const struct reply *before, size_t size);
-/* All nodes have run its transaction. So no error may replace the whole reply, as if nothing had
+/* All nodes have run its request. So no error may replace the whole reply, as if nothing had
  * happened: that of a part which is cut replaces this part alone. */
 void long_read_set_executed(struct long_read *r);
 bool long_read_is_executed(const struct long_read *r);

@@ -163,13 +163,20 @@ static bool open_value_or_null(struct exec *x, struct object *o)
     return open_value(x, o) && found_or_null(x, o);
 }
 
+/* The whole reply of such a write, before it changes o. */
+static void reply_old_value(struct exec *x, struct object *o)
+{
+    if (!long_read_takes_value(x, o, get))
+        reply_string(x, o);
+}
+
 /* GETDEL key */
 static void getdel(struct exec *x)
 {
     struct object o;
     if (!open_value_or_null(x, &o))
         return;
-    reply_string(x, &o);
+    reply_old_value(x, &o);
     delete_key(x, &o);
     object_close(&o);
 }
@@ -189,7 +196,7 @@ static void getex(struct exec *x)
         object_close(&o);
         return;
     }
-    reply_string(x, &o);
+    reply_old_value(x, &o);
     if ((flags & (SET_EXAT | SET_PXAT)) && keyspace_is_past(x->keyspace, (int64_t)deadline)) {
         delete_key(x, &o);
     } else if (flags & SET_EXPIRY) {
@@ -330,7 +337,7 @@ static void set(struct exec *x)
         if (!exists)
             reply_null(x);
         else
-            reply_string(x, &o);
+            reply_old_value(x, &o);
     } else if (refused) {
         reply_null(x);
     }
@@ -387,7 +394,7 @@ static void getset(struct exec *x)
     if (o.type == TYPE_NONE)
         reply_null(x);
     else
-        reply_string(x, &o);
+        reply_old_value(x, &o);
     set_key(x, &o, x->args[2], false, 0);
     object_close(&o);
 }

@@ -133,19 +133,6 @@ void exec_command(struct machine *m, struct exec *x, const struct request *r)
         bounded_end(m, x, &begun);
 }
 
-/* At its place in the log: it may wait, if it is one that does. */
-static void run_command(struct run *run, struct exec *x)
-{
-    const struct request command = request_without_client(run->request);
-    struct wish block = {0};
-    x->block = &block;
-    exec_command(run->machine, x, &command);
-    x->block = NULL;
-    run->command = x->command;
-    if (block.waits)
-        run->waits = waiters_add(run, x, &block);
-}
-
 static uint64_t long_rows_of(const struct run *run)
 {
     const struct machine_options *o = &run->machine->options;
@@ -167,8 +154,27 @@ static void reply_late(struct run *run, struct exec *x, size_t begin)
 {
     const struct machine_options *o = &run->machine->options;
     run->waits = true;
+    if (!(run->request->flags & REQUEST_READ))
+        long_read_set_executed(x->long_read);
     long_read_detach(x, begin);
     o->host->is_long(o->context, run->ordinal, x->long_read);
+}
+
+/* At its place in the log: it may wait, if it is one that does. */
+static void run_command(struct run *run, struct exec *x)
+{
+    const struct request command = request_without_client(run->request);
+    const size_t begin = reply_size_from(&x->reply, 0);
+    struct wish block = {0};
+    x->block = &block;
+    x->value_rows = apply_long_rows(run->machine, long_rows_of(run));
+    exec_command(run->machine, x, &command);
+    x->block = NULL;
+    run->command = x->command;
+    if (block.waits)
+        run->waits = waiters_add(run, x, &block);
+    else if (x->long_read != NULL)
+        reply_late(run, x, begin);
 }
 
 static void run_transaction(struct run *run, struct exec *x)
@@ -181,7 +187,6 @@ static void run_transaction(struct run *run, struct exec *x)
         return;
     x->reply.size_max = reads.size_max;
     x->long_read = reads.long_read;
-    long_read_set_executed(x->long_read);
     reply_late(run, x, begin);
 }
 

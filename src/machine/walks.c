@@ -84,7 +84,7 @@ struct walk_finder {
     const struct cold_walks *walks;
     uint64_t seed;
     uint32_t *entry_reads; /* handed out so far; NULL: the request is in no entry */
-    bool rides;
+    bool is_origins;       /* no other node reads the rows */
 };
 
 /* All wait for the rehearsals of an entry. They are in vain for reads that workers take
@@ -92,7 +92,8 @@ struct walk_finder {
 static bool may_be_long(const struct machine *m, const struct command *command,
                         const struct request *r, const struct walk_finder *f)
 {
-    return f->entry_reads != NULL && (f->rides || transaction_may_leave_to_origin(m, command, r)) &&
+    return f->entry_reads != NULL &&
+           (f->is_origins || transaction_may_leave_to_origin(m, command, r)) &&
            (*f->entry_reads)++ > 0;
 }
 
@@ -159,7 +160,11 @@ static bool of_write(struct machine *m, const struct command *write, struct requ
     const struct command *command = is_like_read ? ahead_keys(m, &r, keys) : write;
     const bool is_cold = command != NULL && (is_like_read ? is_cold_read(m, command, &r, keys)
                                                           : is_cold_write(m, &r, keys));
-    return !is_cold || !is_first_rehearsal(m, &r, is_before_log) || hand_out(m, command, &r, f);
+    if (!is_cold || !is_first_rehearsal(m, &r, is_before_log))
+        return true;
+    struct walk_finder like = *f;
+    like.is_origins = strcmp(command->name, "get") == 0; /* long_read_takes_value() */
+    return hand_out(m, command, &r, &like);
 }
 
 /* false: no more are wanted. */
@@ -211,7 +216,7 @@ void machine_tell_entry_walks(struct machine *m, struct bytes payload,
     for (uint32_t i = 0; i < head.count && request_decode(&reader, &m->arena, &r); i++) {
         const struct walk_finder f = {walks, request_seed(&head, i + 1), &reads,
                                       (r.flags & REQUEST_READ) != 0};
-        if ((is_origin || !f.rides) && !of_request(m, &r, &f))
+        if ((is_origin || !f.is_origins) && !of_request(m, &r, &f))
             break;
     }
     arena_reset(&m->arena);

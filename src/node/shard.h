@@ -57,7 +57,7 @@ struct shard_host {
                       const struct command *command);
     /* The request of slot waits in the log's state; its reply is begun again some day. */
     void (*waits)(void *context, struct reply_slot *slot);
-    /* The read of slot has taken effect, and a worker makes its reply, which is begun again then.
+    /* The request of slot has taken effect; a worker makes its reply, which is begun again then.
      * Later requests of its owner may be answered first, unless it is a script: that may yet run
      * again, or move. Or NULL. */
     void (*is_late)(void *context, struct reply_slot *slot);

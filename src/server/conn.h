@@ -135,7 +135,7 @@ struct conn {
     uint64_t reads, pipelines, pipelined;   /* those with requests, and how many these were */
     uint64_t soft_limit_since_us;     /* 0 = below */
     uint64_t redirected_us;           /* when it was last told MOVED (shed.h) */
-    bool delays_stop;                 /* the late reply of an EXEC in the log may be unsent */
+    bool delays_stop;                 /* the late reply of a write may be unsent */
     bool lost_reply;                  /* one was larger than conn_output_max() */
 
     struct rdb_transfer *transfer; /* a file that follows out (rdb_transfer.h); NULL: none */

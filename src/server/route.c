@@ -231,7 +231,7 @@ static void host_is_late(void *context, struct reply_slot *shard)
     struct slot *slot = slot_of(shard);
     if (slot->flight == FLIGHT_WRITE) {
         write_window_note(&slot->conn->write_window, shard->store_work);
-        slot->conn->delays_stop |= slot->info->op == OP_EXEC && !s->is_stopping;
+        slot->conn->delays_stop |= !(slot->info->command->flags & CMD_READ) && !s->is_stopping;
     }
     slot_make_late(slot);
 }

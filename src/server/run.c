@@ -204,7 +204,7 @@ static void announce(const struct server *s)
                  (unsigned long long)node_id(s->node), (unsigned long long)node_boot(s->node));
 }
 
-/* A transaction may have deleted what its reply holds. */
+/* A write may have deleted what its reply holds. */
 static bool owes_replies(const struct server *s)
 {
     for (struct queue_node *n = queue_first(&s->conns); n != NULL; n = queue_next(&s->conns, n)) {

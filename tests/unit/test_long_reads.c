@@ -252,9 +252,6 @@ static void the_reads_of_an_entry_share_a_part_of_one_long_read(void **state)
     struct sw_world w;
     char text[64];
     begin(&w);
-    w.options.cache_bytes = 1; /* each command reads the store */
-    sw_crash(&w, KV_MEM_POWER_LOSS);
-    sw_settle(&w);
     for (int i = 0; i < CLIENTS; i++) {
         r[i].slot.owner = &r[i];
         snprintf(text, sizeof(text), "LRANGE l %d %d", i % 60 * 10, i % 60 * 10 + 9);
@@ -272,6 +269,33 @@ static void the_reads_of_an_entry_share_a_part_of_one_long_read(void **state)
     end(&w, r, CLIENTS);
 }
 
+static void a_worker_reads_the_old_value_of_a_write(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {{"GETDEL a", ":0\r\n"},
+                                           {"GETEX a PXAT 1", ":0\r\n"},
+                                           {"GETSET a new", ":3\r\n"},
+                                           {"SET a new GET", ":3\r\n"},
+                                           {"SET a new GET NX", ":70000\r\n"}};
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct sw_world w;
+        struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "y"}};
+        begin(&w);
+        write_now(&w, "SETRANGE a 0 old");
+        sw_write(&w, &r[0], cases[i][0]);
+        run_readers(&w);
+        sw_read(&w, &r[1], "STRLEN a");
+        run_readers(&w);
+        assert_string_equal(sw_reply(&r[1]), cases[i][1]);
+        assert_false(r[0].done);
+        fetch_all(&w);
+        assert_int_equal(r[0].reply.size, strlen("$70000\r\n\r\n") + LARGE_BYTES);
+        assert_string_equal(sw_reply(&r[0]), "$70000\r\nold");
+        assert_int_equal(keyspace_digest(w.shard->keyspace), sw_replay_digest(&w));
+        end(&w, r, 2);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +307,7 @@ int main(void)
         cmocka_unit_test(a_transaction_stays_for_a_command_that_needs_the_loop),
         cmocka_unit_test(a_worker_reads_the_large_strings_of_many_keys),
         cmocka_unit_test(the_reads_of_an_entry_share_a_part_of_one_long_read),
+        cmocka_unit_test(a_worker_reads_the_old_value_of_a_write),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
