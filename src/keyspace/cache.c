@@ -664,6 +664,11 @@ uint64_t cache_store_work(const struct cache *c)
     return c->store_work + c->passed;
 }
 
+uint64_t cache_file_work(const struct cache *c)
+{
+    return cache_store_work(c) - c->window_work;
+}
+
 void cache_stats(const struct cache *c, struct cache_stats *stats)
 {
     *stats = (struct cache_stats){

@@ -307,5 +307,6 @@ uint64_t cache_misses(const struct cache *c); /* that one alone, at no cost */
 #define CACHE_WORK_BYTES 256 /* of a row count as one more */
 #define CACHE_WORK_LOOKUP 32 /* that finds its row; filters answer the others */
 uint64_t cache_store_work(const struct cache *c);
+uint64_t cache_file_work(const struct cache *c); /* the same without the rows of windows */
 
 #endif

@@ -621,8 +621,12 @@ static bool advance(struct cache_cursor *cursor, struct stretch *s, bool *is_the
     take(cursor, newest, key);
     if (*is_there)
         *value = value_of(cursor, newest);
-    if (newest == NULL && !cursor->has_image)
-        cursor->cache->store_work += 1 + value->size / CACHE_WORK_BYTES;
+    if (newest == NULL && !cursor->has_image) {
+        const uint64_t work = 1 + value->size / CACHE_WORK_BYTES;
+        cursor->cache->store_work += work;
+        if (cursor->has_windows && kv_windows_have_row(cursor->below))
+            cursor->cache->window_work += work;
+    }
     for (int i = 0; i < 2; i++)
         if (taken[i])
             step(cursor, i);

@@ -152,6 +152,7 @@ struct cache {
     size_t bytes, dirty_bytes, frozen_bytes;
     uint64_t hits, misses, evictions, passed;
     uint64_t store_work; /* cache_store_work(), without passed */
+    uint64_t window_work; /* of that */
 };
 
 static inline bool cache_is_flushing(const struct cache *c)

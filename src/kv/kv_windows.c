@@ -379,6 +379,11 @@ uint32_t kv_windows_leap(struct kv_iterator *i, bool forward, uint64_t count, st
     return low;
 }
 
+bool kv_windows_have_row(struct kv_iterator *i)
+{
+    return walk_of(i)->window != NULL;
+}
+
 bool kv_windows_key_ahead(struct kv_iterator *i, uint32_t rows, struct bytes *key)
 {
     const struct walk *w = walk_of(i);

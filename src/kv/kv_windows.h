@@ -37,6 +37,7 @@ struct kv_iterator *kv_windows_iterate_near(struct kv_windows *all, struct kv_ra
 /* Of such an iterator on a row: up to count steps at once, as far as its window has rows that come
  * before stop (empty: any). Returns how many. */
 uint32_t kv_windows_leap(struct kv_iterator *i, bool forward, uint64_t count, struct bytes stop);
+bool kv_windows_have_row(struct kv_iterator *i); /* else it is the database's */
 /* The key so many rows further on, which may be beyond the range; false: its window ends before. */
 bool kv_windows_key_ahead(struct kv_iterator *i, uint32_t rows, struct bytes *key);
 

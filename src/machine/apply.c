@@ -143,10 +143,10 @@ static uint64_t long_rows_of(const struct run *run)
 uint64_t apply_long_rows(const struct machine *m, uint64_t rows)
 {
     const struct cache *cache = keyspace_cache(m->keyspace);
-    if (rows == 0 || cache_has_all(cache))
+    if (rows == 0 || cache_has_all(cache) ||
+        cache_file_work(cache) - m->entry_file_work < rows / APPLY_SHARED_PART)
         return rows;
-    const uint64_t shared = rows / APPLY_SHARED_PART, least = MAX(rows / APPLY_LEAST_PART, 1);
-    return MAX(shared - MIN(shared, cache_store_work(cache) - m->entry_store_work), least);
+    return MAX(rows / APPLY_LEAST_PART, 1);
 }
 
 /* x->long_read makes the reply, which began at begin. */

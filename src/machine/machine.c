@@ -263,7 +263,7 @@ static uint32_t apply_data(struct machine *m, const struct machine_entry *entry)
         panic("entry %llu: %s", (unsigned long long)entry->index, e.text);
     keyspace_entry_begin(m->keyspace, entry->index, entry->term, head.clock_ms);
     m->entry_made = m->entry_instructions = m->entry_read_bytes = m->room_taken = 0;
-    m->entry_store_work = cache_store_work(keyspace_cache(m->keyspace));
+    m->entry_file_work = cache_file_work(keyspace_cache(m->keyspace));
 
     uint32_t left_out = 0;
     struct origin origin = origin_load(m, head.origin);

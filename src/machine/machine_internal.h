@@ -37,7 +37,7 @@ struct machine {
     uint64_t entry_made;        /* by the requests of this entry that are bounded */
     uint64_t entry_instructions; /* of its scripts */
     uint64_t entry_read_bytes;  /* of the keys that its transactions leave to the origin */
-    uint64_t entry_store_work;  /* cache_store_work() at its beginning; differs between nodes */
+    uint64_t entry_file_work;   /* cache_file_work() at its beginning; differs between nodes */
     uint64_t room_taken;        /* of apply-bytes-max, by those who share it with the next one */
     uint64_t duplicates, expiries, made_bytes;
     struct scripts *scripts;
@@ -111,9 +111,8 @@ void apply_request(struct run *run);
 /* The same for a request put together from parts, in place of the part's own. */
 void apply_kind(struct run *run, struct exec *x);
 
-/* exec.long_rows of the next read that only the origin runs, from the host's. No entry can pause,
- * so with data beyond the cache its reads share a part of these rows; after that, any read that is
- * worth a view is long. */
+/* exec.long_rows of the next read that only the origin runs, from the host's. No entry can pause.
+ * So once it has read a part of these rows from files, any read that is worth a view is long. */
 #define APPLY_SHARED_PART 4
 #define APPLY_LEAST_PART 64
 uint64_t apply_long_rows(const struct machine *m, uint64_t rows);

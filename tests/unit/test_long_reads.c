@@ -269,6 +269,25 @@ static void the_reads_of_an_entry_share_a_part_of_one_long_read(void **state)
     end(&w, r, CLIENTS);
 }
 
+static void rows_that_windows_have_take_nothing_of_that_part(void **state)
+{
+    (void)state;
+    static struct sw_request r[CLIENTS];
+    struct sw_world w;
+    begin(&w);
+    for (int i = 0; i < 500; i++) /* beyond an image */
+        sw_write(&w, NULL, "RPUSH l e e e e e e e e e e e e e e e e e e e e");
+    forget_rows(&w);
+    sw_read(&w, &r[0], "LRANGE l 0 79");
+    fetched_rows(&w);
+    for (int i = 1; i < CLIENTS; i++)
+        sw_ride(&w, &r[i], "LRANGE l 0 49");
+    run_readers(&w);
+    for (int i = 1; i < CLIENTS; i++)
+        assert_replies(&r[i], "*50\r\n", 50, "$1\r\ne\r\n", "");
+    end(&w, r, CLIENTS);
+}
+
 static void a_worker_reads_the_old_value_of_a_write(void **state)
 {
     (void)state;
@@ -307,6 +326,7 @@ int main(void)
         cmocka_unit_test(a_transaction_stays_for_a_command_that_needs_the_loop),
         cmocka_unit_test(a_worker_reads_the_large_strings_of_many_keys),
         cmocka_unit_test(the_reads_of_an_entry_share_a_part_of_one_long_read),
+        cmocka_unit_test(rows_that_windows_have_take_nothing_of_that_part),
         cmocka_unit_test(a_worker_reads_the_old_value_of_a_write),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
