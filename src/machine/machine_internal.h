@@ -113,7 +113,7 @@ void apply_kind(struct run *run, struct exec *x);
 
 /* exec.long_rows of the next read that only the origin runs, from the host's. No entry can pause.
  * So once it has read a part of these rows from files, any read that is worth a view is long. */
-#define APPLY_SHARED_PART 4
+#define APPLY_SHARED_PART 8
 #define APPLY_LEAST_PART 64
 uint64_t apply_long_rows(const struct machine *m, uint64_t rows);
 

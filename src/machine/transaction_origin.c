@@ -1,5 +1,5 @@
-/* transaction_origin.c -- in a transaction of the log, the origin alone runs the reads of large
- * keys, as it does a read between writes. So a worker may make their replies (command/long_read.h),
+/* transaction_origin.c -- in a transaction of the log, the origin alone runs reads that can be
+ * long, as it does a read between writes. So a worker may make their replies (command/long_read.h),
  * and neither other nodes nor a replay walk the rows.
  *
  * Such a reply is not charged, and cannot undo the transaction by its size. After LRANGE and DEL it
@@ -16,7 +16,6 @@
 #include "command/room.h"
 #include "keyspace/object.h"
 
-#define LARGE_BYTES 4096 /* most smaller keys are one row, which all nodes have read by then */
 /* Parts of apply-bytes-max. The keys of all such reads of an entry may take the whole. */
 #define COMMAND_PART 2 /* a byte of a reply is charged twice */
 #define NAMES_PART 16  /* KEYS and SCAN count at most so much: the size of names is not known */
@@ -74,7 +73,7 @@ bool transaction_leaves_to_origin(struct machine *m, struct exec *x, const struc
     if (command == NULL || !transaction_may_leave_to_origin(m, command, r))
         return false;
     const uint64_t bytes = bytes_of_keys(x, r, &keys), all = x->settings->apply_bytes_max;
-    if (bytes < LARGE_BYTES || bytes > all / COMMAND_PART || m->entry_read_bytes + bytes > all)
+    if (bytes > all / COMMAND_PART || m->entry_read_bytes + bytes > all)
         return false;
     m->entry_read_bytes += bytes;
     return true;
