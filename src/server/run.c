@@ -15,10 +15,11 @@
 #include "server/node.h"
 #include "server/server.h"
 
-#define STOP_MAX_US 10000000 /* an orderly end that takes longer is given up */
+#define STOP_MAX_US 10000000    /* an orderly end that takes longer is given up */
 #define STOP_REPLIES_US 5000000 /* of that time, for late replies */
 #define STOP_LOOK_US 10000
 #define PATIENCE_US 4000 /* with a sync; one that is done in place usually takes half at most */
+#define NAP_PART 3 /* without I/O threads nobody reads during a nap, so the batch waits for that */
 
 /* --- signals and the end ---------------------------------------------------------------------- */
 
@@ -148,7 +149,7 @@ static void step(struct server *s)
     struct run *r = &s->run;
     /* A single voter that reads its sockets itself is a sixth slower with naps. */
     if (s->shard != NULL && r->due_us != 0 && (!s->status.is_alone || s->io_load.is_high))
-        loop_nap(shard_nap_us(s->shard));
+        loop_nap(shard_nap_us(s->shard) / (s->io_load.is_high ? 1 : NAP_PART));
     loop_wait(s->loop, server_sleep(s));
     server_awake(s);
     if (!turn_consensus(s, r->due_us != 0))
