@@ -40,7 +40,7 @@ struct long_read {
     bool is_transaction, is_executed;
     struct buf frame; /* what the transaction has replied in the data loop */
     struct buf out;
-    struct reply reply; /* its limit, and the errors of all */
+    struct reply reply; /* the errors of all */
     const struct long_read_worker *worker;
     bool is_given_up;
 };
@@ -101,7 +101,9 @@ static bool add_part(struct exec *x, uint64_t work, struct view *view)
         .arg_count = whole->arg_count,
         .db = whole->db,
         .chance = &p->chance,
-        .reply = {.out = &p->read->out, .protocol = whole->reply.protocol},
+        .reply = {.out = &p->read->out,
+                  .protocol = whole->reply.protocol,
+                  .size_max = whole->reply.size_max},
         .level = x->level,
         .long_read = p->read,
         .is_in_worker = true,
@@ -320,7 +322,6 @@ void long_read_detach(struct exec *x, size_t begin)
 {
     struct long_read *r = x->long_read;
     r->is_transaction = x->in_exec;
-    r->reply.size_max = x->reply.size_max;
     if (r->is_transaction) {
         r->reply = x->reply;
         buf_append_bytes(&r->frame, bytes_from(buf_bytes(x->reply.out), begin));
@@ -353,7 +354,6 @@ static void run_part(struct part *p, const struct long_read_worker *w)
     const uint64_t began_us = w->now_us(w->context);
     const size_t size = p->read->out.size;
     arena_init(&arena);
-    x->reply.size_max = p->read->reply.size_max;
     x->arena = &arena;
     x->keyspace = view_enter(p->view);
     if (is_task(p))

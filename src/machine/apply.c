@@ -183,11 +183,9 @@ static void run_transaction(struct run *run, struct exec *x)
     struct origin_reads reads = {.long_rows = long_rows_of(run), .size_max = run->reply.size_max};
     transaction_exec(run->machine, x, run->request, &reads);
     x->reply.is_cut = reads.is_cut;
-    if (reads.long_read == NULL)
-        return;
-    x->reply.size_max = reads.size_max;
     x->long_read = reads.long_read;
-    reply_late(run, x, begin);
+    if (x->long_read != NULL)
+        reply_late(run, x, begin);
 }
 
 /* A read that rides (§3.10): by the origin alone, at its place, at the entry's time. */

@@ -235,9 +235,8 @@ void transaction_end_command(struct exec *x, const struct reply *before, size_t 
 /* By the command alone; its keys decide. */
 bool transaction_may_leave_to_origin(const struct machine *m, const struct command *command,
                                      const struct request *r);
-/* Before each command r, alike on all nodes. true: transaction_read_at_origin() is to run it. */
-bool transaction_leaves_to_origin(struct machine *m, struct exec *x, const struct request *r);
-void transaction_read_at_origin(struct machine *m, struct exec *x, const struct request *r,
+/* Runs r if this is its origin. false, alike on all nodes: it has not run, and all run it. */
+bool transaction_read_at_origin(struct machine *m, struct exec *x, const struct request *r,
                                 struct origin_reads *reads);
 
 /* --- transaction_long.c ----------------------------------------------------------------------- */

@@ -72,10 +72,8 @@ static void run_commands(struct machine *m, struct exec *x, const struct request
             panic("command %u of a committed transaction is malformed", i);
         settings_refresh(&m->settings, m->keyspace);
         acl_refresh(m->acl, m->keyspace);
-        if (reads != NULL && transaction_leaves_to_origin(m, x, &command)) {
-            transaction_read_at_origin(m, x, &command, reads);
+        if (reads != NULL && transaction_read_at_origin(m, x, &command, reads))
             continue;
-        }
         const struct reply before = x->reply;
         const size_t size = before.out == NULL ? 0 : before.out->size;
         has_left = transaction_leaves_before(x, r, i, &way);

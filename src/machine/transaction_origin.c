@@ -64,30 +64,13 @@ bool transaction_may_leave_to_origin(const struct machine *m, const struct comma
            is_listed(command);
 }
 
-bool transaction_leaves_to_origin(struct machine *m, struct exec *x, const struct request *r)
+static void read_here(struct machine *m, struct exec *x, const struct request *r,
+                      struct origin_reads *reads, size_t size_max)
 {
-    struct key_list keys;
-    if (!(r->flags & REQUEST_READ) || room_is_over(x))
-        return false;
-    const struct command *command = ahead_keys(m, r, &keys);
-    if (command == NULL || !transaction_may_leave_to_origin(m, command, r))
-        return false;
-    const uint64_t bytes = bytes_of_keys(x, r, &keys), all = x->settings->apply_bytes_max;
-    if (bytes > all / COMMAND_PART || m->entry_read_bytes + bytes > all)
-        return false;
-    m->entry_read_bytes += bytes;
-    return true;
-}
-
-void transaction_read_at_origin(struct machine *m, struct exec *x, const struct request *r,
-                                struct origin_reads *reads)
-{
-    if (!reply_is_wanted(x))
-        return;
     const size_t begin = x->reply.out->size;
     struct exec read = *x; /* later commands may depend on nothing of it */
     read.made_max = 0;
-    read.reply.size_max = reads->size_max;
+    read.reply.size_max = size_max;
     read.chance = &m->local_chance;
     read.long_rows = apply_long_rows(m, reads->long_rows);
     read.long_read = reads->long_read;
@@ -102,4 +85,22 @@ void transaction_read_at_origin(struct machine *m, struct exec *x, const struct 
     x->reply = read.reply;
     x->reply.size_max = 0;
     x->reply.is_cut = false;
+}
+
+bool transaction_read_at_origin(struct machine *m, struct exec *x, const struct request *r,
+                                struct origin_reads *reads)
+{
+    struct key_list keys;
+    if (!(r->flags & REQUEST_READ) || room_is_over(x))
+        return false;
+    const struct command *command = ahead_keys(m, r, &keys);
+    if (command == NULL || !transaction_may_leave_to_origin(m, command, r))
+        return false;
+    const uint64_t bytes = bytes_of_keys(x, r, &keys), all = x->settings->apply_bytes_max;
+    if (bytes > all / COMMAND_PART || m->entry_read_bytes + bytes > all)
+        return false;
+    m->entry_read_bytes += bytes;
+    if (reply_is_wanted(x)) /* a value is never cut, however much its client has yet to read */
+        read_here(m, x, r, reads, keys.count == 0 ? reads->size_max : 0);
+    return true;
 }

@@ -77,9 +77,11 @@ def a_transaction_whose_reply_would_not_fit_still_deletes_nothing() -> None:
 def the_output_limit_of_one_client_changes_no_state() -> None:
     with with_list(3) as node:
         node.call("SADD", "set", *range(100))
+        node.call("DEBUG", "POPULATE", COUNT)
+        node.call("SAVE")
         node.call("CONFIG", "SET", "client-output-buffer-limit", "normal 50kb 0 0")
-        for left, last in ((90, 10000), (80, -1)):  # in the data loop, in a worker
-            replies = raw_replies(node, ["MULTI"], ["LRANGE", "list", 0, last], ["SPOP", "set", 10], ["EXEC"], ["WAIT", 9, 0])
+        for left, count in ((90, COUNT // 4), (80, COUNT)):  # in the data loop, in a worker
+            replies = raw_replies(node, ["MULTI"], ["SCAN", 0, "COUNT", count], ["SPOP", "set", 10], ["EXEC"], ["WAIT", 9, 0])
             assert b"-ERR" not in replies and node.call("SCARD", "set") == left
 
 

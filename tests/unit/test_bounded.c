@@ -372,8 +372,10 @@ static void what_the_origin_reads_is_bounded_and_changes_nothing(void **state)
     reply = both_exec(&p, (const char *[]){"GET half", "DEL half", NULL});
     assert_memory_equal(reply, REFUSAL, strlen(REFUSAL));
 
-    p.here.reply_size_max = 1000;
-    reply = both_exec(&p, (const char *[]){get, "LPOP numbers 2", NULL});
+    p.here.reply_size_max = 20;
+    both_exec(&p, (const char *[]){get, NULL});
+    assert_true(p.here.reply_size > 300000);
+    reply = both_exec(&p, (const char *[]){"KEYS *", "LPOP numbers 2", NULL});
     assert_non_null(strstr(reply, "*2\r\n-ERR the reply would leave"));
     assert_non_null(strstr(reply, "\r\n*2\r\n$1\r\n1\r\n$1\r\n1\r\n"));
 
