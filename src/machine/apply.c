@@ -143,7 +143,9 @@ static uint64_t long_rows_of(const struct run *run)
 uint64_t apply_long_rows(const struct machine *m, uint64_t rows)
 {
     const struct cache *cache = keyspace_cache(m->keyspace);
-    if (rows == 0 || cache_has_all(cache) ||
+    if (rows == 0 || cache_has_all(cache))
+        return rows;
+    if (!m->entry_is_unrehearsed &&
         cache_file_work(cache) - m->entry_file_work < rows / APPLY_SHARED_PART)
         return rows;
     return MAX(rows / APPLY_LEAST_PART, 1);

@@ -264,6 +264,7 @@ static uint32_t apply_data(struct machine *m, const struct machine_entry *entry)
     keyspace_entry_begin(m->keyspace, entry->index, entry->term, head.clock_ms);
     m->entry_made = m->entry_instructions = m->entry_read_bytes = m->room_taken = 0;
     m->entry_file_work = cache_file_work(keyspace_cache(m->keyspace));
+    m->entry_is_unrehearsed = head.batch <= m->unrehearsed_batch;
 
     uint32_t left_out = 0;
     struct origin origin = origin_load(m, head.origin);

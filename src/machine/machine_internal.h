@@ -38,6 +38,8 @@ struct machine {
     uint64_t entry_instructions; /* of its scripts */
     uint64_t entry_read_bytes;  /* of the keys that its transactions leave to the origin */
     uint64_t entry_file_work;   /* cache_file_work() at its beginning; differs between nodes */
+    uint64_t unrehearsed_batch; /* the newest own one whose reads walks.c has left to workers */
+    bool entry_is_unrehearsed;  /* it may be such a one */
     uint64_t room_taken;        /* of apply-bytes-max, by those who share it with the next one */
     uint64_t duplicates, expiries, made_bytes;
     struct scripts *scripts;
@@ -112,7 +114,8 @@ void apply_request(struct run *run);
 void apply_kind(struct run *run, struct exec *x);
 
 /* exec.long_rows of the next read that only the origin runs, from the host's. No entry can pause.
- * So once it has read a part of these rows from files, any read that is worth a view is long. */
+ * So once it has read a part of these rows from files, any read that is worth a view is long;
+ * from its beginning if such reads seemed cold and were not rehearsed. */
 #define APPLY_SHARED_PART 8
 #define APPLY_LEAST_PART 64
 uint64_t apply_long_rows(const struct machine *m, uint64_t rows);

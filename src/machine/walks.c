@@ -219,6 +219,8 @@ void machine_tell_entry_walks(struct machine *m, struct bytes payload,
         if ((is_origin || !f.is_origins) && !of_request(m, &r, &f))
             break;
     }
+    if (is_origin && reads > 1)
+        m->unrehearsed_batch = MAX(m->unrehearsed_batch, head.batch);
     arena_reset(&m->arena);
 }
 

@@ -244,6 +244,13 @@ static void a_worker_reads_the_large_strings_of_many_keys(void **state)
     end(&w, &r, 1);
 }
 
+/* As while walks do not sleep. */
+static void stop_rehearsals(struct sw_world *w)
+{
+    w->shard->o.always_fetch = false;
+    w->shard->rehearsals.probe_us = NEVER;
+}
+
 /* Each reads 10 rows, a tenth of a long read. */
 static void the_reads_of_an_entry_share_a_part_of_one_long_read(void **state)
 {
@@ -252,6 +259,7 @@ static void the_reads_of_an_entry_share_a_part_of_one_long_read(void **state)
     struct sw_world w;
     char text[64];
     begin(&w);
+    stop_rehearsals(&w);
     for (int i = 0; i < CLIENTS; i++) {
         r[i].slot.owner = &r[i];
         snprintf(text, sizeof(text), "LRANGE l %d %d", i % 60 * 10, i % 60 * 10 + 9);
@@ -269,6 +277,21 @@ static void the_reads_of_an_entry_share_a_part_of_one_long_read(void **state)
     end(&w, r, CLIENTS);
 }
 
+static void reads_that_were_not_rehearsed_do_not_run_in_the_loop(void **state)
+{
+    (void)state;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "y"}};
+    struct sw_world w;
+    begin(&w);
+    sw_ride(&w, &r[0], "LRANGE l 0 1");
+    sw_ride(&w, &r[1], "LRANGE l 0 49");
+    run_readers(&w);
+    assert_int_equal(w.shard->long_count, 2);
+    fetch_all(&w);
+    assert_replies(&r[1], "*50\r\n", 50, "$1\r\ne\r\n", "");
+    end(&w, r, 2);
+}
+
 static void rows_that_windows_have_take_nothing_of_that_part(void **state)
 {
     (void)state;
@@ -280,6 +303,7 @@ static void rows_that_windows_have_take_nothing_of_that_part(void **state)
     forget_rows(&w);
     sw_read(&w, &r[0], "LRANGE l 0 79");
     fetched_rows(&w);
+    stop_rehearsals(&w);
     for (int i = 1; i < CLIENTS; i++)
         sw_ride(&w, &r[i], "LRANGE l 0 49");
     run_readers(&w);
@@ -326,6 +350,7 @@ int main(void)
         cmocka_unit_test(a_transaction_stays_for_a_command_that_needs_the_loop),
         cmocka_unit_test(a_worker_reads_the_large_strings_of_many_keys),
         cmocka_unit_test(the_reads_of_an_entry_share_a_part_of_one_long_read),
+        cmocka_unit_test(reads_that_were_not_rehearsed_do_not_run_in_the_loop),
         cmocka_unit_test(rows_that_windows_have_take_nothing_of_that_part),
         cmocka_unit_test(a_worker_reads_the_old_value_of_a_write),
     };
