@@ -94,7 +94,7 @@ bool bounded_begin(struct machine *m, struct exec *x, const struct request *r,
         return false;
     *begun = (struct bounded){
         .reply = x->reply,
-        .reply_size = x->reply.out == NULL ? 0 : x->reply.out->size,
+        .reply_size = reply_size_from(&x->reply, 0),
         .function_changes = function_index_changes(m->functions),
     };
     x->made = 0;

@@ -355,7 +355,7 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
 {
     const uint64_t clock_ms = keyspace_applied(m->keyspace).clock_ms;
     const uint64_t now_ms = run->judge_by_log ? clock_ms : MAX(run->now_ms, clock_ms);
-    const size_t out_size = run->reply->out == NULL ? 0 : run->reply->out->size;
+    const size_t out_size = reply_size_from(run->reply, 0);
     const struct key_lookups lookups = keyspace_lookups(m->keyspace);
     struct exec x;
     struct wish block = {0};

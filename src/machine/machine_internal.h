@@ -149,7 +149,8 @@ void reply_over_room(struct exec *x);
 /* --- ahead.c, missing.c, walks.c -------------------------------------------------------------- */
 
 struct key_list;
-/* The command of r, and its keys, in the arena; NULL: it has none, as far as one can see. */
+/* The command of r, and its keys, in the arena; NULL: it has none, as far as one can see.
+ * More than a hint: transaction_origin.c decides by it, so all versions must answer alike. */
 const struct command *ahead_keys(struct machine *m, const struct request *r, struct key_list *keys);
 struct element_names ahead_elements(const struct command *command, const struct request *r);
 static inline bool ahead_write_walks(const struct command *command, const struct request *r)

@@ -493,7 +493,7 @@ void script_run_and_reply(struct script_run *run, struct bytes hint)
 {
     struct machine *m = run->machine;
     struct exec *x = run->outer;
-    const size_t begun = x->reply.out == NULL ? 0 : x->reply.out->size;
+    const size_t begun = reply_size_from(&x->reply, 0);
     struct buf error = {0};
     run->effects = m->scripts->effects;
     run->error = &error;

@@ -75,7 +75,7 @@ static void run_commands(struct machine *m, struct exec *x, const struct request
         if (reads != NULL && transaction_read_at_origin(m, x, &command, reads))
             continue;
         const struct reply before = x->reply;
-        const size_t size = before.out == NULL ? 0 : before.out->size;
+        const size_t size = reply_size_from(&before, 0);
         has_left = transaction_leaves_before(x, r, i, &way);
         if (!has_left)
             exec_command(m, x, &command);

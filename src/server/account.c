@@ -113,7 +113,7 @@ void dispatch_account_part(struct server *s, const struct exec *x)
         buf_clear(&words);
     }
     command_log_note_part(s, x, s->part_from, ticks);
-    s->part_from = x->reply.out == NULL ? 0 : x->reply.out->size;
+    s->part_from = reply_size_from(&x->reply, 0);
     s->part_begun = now;
     s->part_errors = x->reply.errors;
     s->part_errors_counted = x->reply.errors_counted;
