@@ -285,11 +285,16 @@ static void hear_leader(struct floor *f)
 
 /* --- a node ----------------------------------------------------------------------------------- */
 
+static struct sockaddr_in loopback(uint16_t port)
+{
+    return (struct sockaddr_in){
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+}
+
 static int listen_at(uint16_t port)
 {
     const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), yes = 1;
-    const struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(port),
-                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    const struct sockaddr_in at = loopback(port);
     must(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) == 0, "setsockopt");
     must(bind(fd, (const struct sockaddr *)&at, sizeof(at)) == 0, "bind");
     must(listen(fd, 511) == 0, "listen");
@@ -319,11 +324,24 @@ static void run(struct floor *f, const char *dir, uint32_t node, uint16_t port)
     }
 }
 
+/* By TCP, as nodes on different machines have to; through a port that is free again afterwards. */
+static void connect_pair(uint16_t port, int pair[2])
+{
+    const int listener = listen_at(port), yes = 1;
+    const struct sockaddr_in at = loopback(port);
+    pair[0] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    must(connect(pair[0], (const struct sockaddr *)&at, sizeof(at)) == 0, "connect");
+    pair[1] = accept(listener, NULL, NULL);
+    for (int i = 0; i < 2; i++)
+        must(setsockopt(pair[i], IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)) == 0, "setsockopt");
+    close(listener);
+}
+
 static void start_follower(struct floor *f, const char *dir, uint16_t port)
 {
     int pair[2];
     const uint32_t i = f->follower_count++;
-    must(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0, "socketpair");
+    connect_pair((uint16_t)(port + i + 1), pair);
     const pid_t pid = fork();
     must(pid >= 0, "fork");
     if (pid == 0) {
