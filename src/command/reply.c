@@ -211,11 +211,26 @@ void reply_verbatim(struct exec *x, const char *extension, struct bytes text)
         resp_verbatim(out(x), protocol(x), extension, text);
 }
 
+static void write_string(struct exec *x, struct object *o, size_t offset, size_t count)
+{
+    resp_bulk_begin(out(x), count);
+    object_string_append(o, offset, count, out(x));
+    resp_bulk_end(out(x));
+}
+
 void reply_string(struct exec *x, struct object *o)
 {
     const size_t size = object_string_size(o);
     if (takes(x, size))
-        resp_bulk(out(x), object_string(o));
+        write_string(x, o, 0, size);
+}
+
+void reply_string_range(struct exec *x, struct object *o, size_t offset, size_t count)
+{
+    if (takes(x, count))
+        write_string(x, o, offset, count);
+    else
+        object_string_charge(o, count);
 }
 
 void reply_paid(struct exec *x, struct bytes value)

@@ -61,6 +61,8 @@ void reply_error_bytes(struct exec *x, struct bytes text);
 void reply_int64(struct exec *x, int64_t value);
 void reply_bulk(struct exec *x, struct bytes value);
 void reply_string(struct exec *x, struct object *o); /* a string's value, if it has to be read */
+/* The same for count of its bytes. A script pays for these even where they are not read. */
+void reply_string_range(struct exec *x, struct object *o, size_t offset, size_t count);
 void reply_paid(struct exec *x, struct bytes value); /* a bulk that was charged for before */
 void reply_bulk_string(struct exec *x, const char *text);
 void reply_bulk_int64(struct exec *x, int64_t value);

@@ -220,7 +220,7 @@ static void mget(struct exec *x)
         if (o.type != TYPE_STRING)
             reply_null(x);
         else if (lookups_read_string(x, &keys, object_string_size(&o)))
-            reply_bulk(x, object_string(&o));
+            reply_string_range(x, &o, 0, object_string_size(&o));
         object_close(&o);
     }
 }
@@ -263,7 +263,7 @@ static void getrange(struct exec *x)
     if (o.type == TYPE_NONE || !range_of(start, end, object_string_size(&o), &offset, &count))
         reply_bulk(x, BYTES_NONE);
     else if (!long_read_takes_part(x, &o, count))
-        reply_bulk(x, object_string_range(&o, offset, count));
+        reply_string_range(x, &o, offset, count);
     object_close(&o);
 }
 

@@ -145,6 +145,10 @@ size_t object_string_size(const struct object *o);
 struct bytes object_string(struct object *o);
 /* count bytes from offset on, cut at the end of the value. */
 struct bytes object_string_range(struct object *o, size_t offset, size_t count);
+/* The same bytes, which all lie within the value, behind those of out. */
+void object_string_append(struct object *o, size_t offset, size_t count, struct buf *out);
+/* Scripts pay for count bytes as if they had been read (keyspace_touch()). */
+void object_string_charge(struct object *o, size_t count);
 /* Replaces the value, whatever o was (absent, another type); the deadline stays. The encoding is
  * chosen as Redis's tryObjectEncoding does. value is borrowed until object_save(). */
 void object_set_string(struct object *o, struct bytes value);

@@ -77,18 +77,14 @@ size_t object_string_size(const struct object *o)
     return o->version == 0 ? o->packed.size : o->count;
 }
 
-struct bytes object_string_range(struct object *o, size_t offset, size_t count)
+void object_string_charge(struct object *o, size_t count)
 {
-    const size_t size = object_string_size(o);
-    if (offset >= size)
-        return BYTES_NONE;
-    count = MIN(count, size - offset);
     keyspace_touch(o->keyspace, count / TOUCHED_BYTES);
-    if (o->version == 0)
-        return bytes_of(bytes_data(o->packed) + offset, count);
+}
 
-    buf_reset(&o->text);
-    buf_reserve(&o->text, count); /* at once: growing would double it */
+static void append_chunks(const struct object *o, size_t offset, size_t count, struct buf *out)
+{
+    buf_reserve(out, count); /* at once: growing would double it */
     struct chunk_reader reader;
     reader.object = o;
     reader.end = (offset + count + CHUNK_SIZE - 1) / CHUNK_SIZE;
@@ -98,16 +94,39 @@ struct bytes object_string_range(struct object *o, size_t offset, size_t count)
         const size_t start = offset % CHUNK_SIZE, part = MIN(count, CHUNK_SIZE - start);
         const struct bytes stored = bytes_from(chunk_read(&reader, offset / CHUNK_SIZE), start);
         const size_t there = MIN(stored.size, part);
-        uint8_t *to = buf_reserve(&o->text, part);
+        uint8_t *to = buf_reserve(out, part);
         if (there > 0) /* GCC makes a memcpy of bounded size `rep movsq`, which is slower */
             memmove(to, stored.data, there);
         memset(to + there, 0, part - there);
-        buf_commit(&o->text, part);
+        buf_commit(out, part);
         offset += part;
         count -= part;
     }
     if (reader.is_walking)
         cache_cursor_close(&reader.cursor);
+}
+
+void object_string_append(struct object *o, size_t offset, size_t count, struct buf *out)
+{
+    CHECK(offset + count <= object_string_size(o));
+    object_string_charge(o, count);
+    if (o->version != 0)
+        append_chunks(o, offset, count, out);
+    else if (count > 0)
+        buf_append(out, bytes_data(o->packed) + offset, count);
+}
+
+struct bytes object_string_range(struct object *o, size_t offset, size_t count)
+{
+    const size_t size = object_string_size(o);
+    if (offset >= size)
+        return BYTES_NONE;
+    count = MIN(count, size - offset);
+    object_string_charge(o, count);
+    if (o->version == 0)
+        return bytes_of(bytes_data(o->packed) + offset, count);
+    buf_reset(&o->text);
+    append_chunks(o, offset, count, &o->text);
     return buf_bytes(&o->text);
 }
 
@@ -211,7 +230,7 @@ void object_write_string(struct object *o, size_t offset, struct bytes value)
         return;
     o->encoding = ENCODING_RAW;
     o->dirty = true;
-    keyspace_touch(o->keyspace, value.size / TOUCHED_BYTES);
+    object_string_charge(o, value.size);
     const size_t end = offset + value.size;
     CHECK(end <= CACHE_VALUE_MAX);
     if (o->version == 0 && MAX(end, o->packed.size) <= PART_MAX) {

@@ -76,6 +76,16 @@ void resp_bulk(struct buf *b, struct bytes value)
     commit_to(b, put_line_end(put_bytes(to, value)));
 }
 
+void resp_bulk_begin(struct buf *b, size_t size)
+{
+    commit_to(b, put_head(buf_reserve(b, HEAD_SIZE_MAX + size + LINE_END_SIZE), '$', size));
+}
+
+void resp_bulk_end(struct buf *b)
+{
+    commit_to(b, put_line_end(buf_reserve(b, LINE_END_SIZE)));
+}
+
 void resp_bulk_int64(struct buf *b, int64_t value)
 {
     char digits[INT64_DIGITS];

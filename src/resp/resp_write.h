@@ -22,6 +22,9 @@ enum resp_kind {
 void resp_simple(struct buf *b, struct bytes text); /* "OK"; without line ends */
 void resp_int64(struct buf *b, int64_t value);
 void resp_bulk(struct buf *b, struct bytes value);
+/* The same around size bytes that the caller appends; their room is there. */
+void resp_bulk_begin(struct buf *b, size_t size);
+void resp_bulk_end(struct buf *b);
 void resp_bulk_int64(struct buf *b, int64_t value); /* its digits as a bulk */
 
 /* text with its code and without the '-': "ERR no such key". Line ends at its ends are dropped,
