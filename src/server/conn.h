@@ -201,6 +201,9 @@ void conn_check_output(struct conn *c); /* it may be closed for what it does not
 /* A reply was made: if it is the last that the client waits for, and no output is older, it is sent
  * now instead of at the end of the turn. Closes nothing. */
 void conn_answer(struct conn *c);
+/* A reply has added so many bytes to out. With each 64 KiB what the socket takes is sent now, so
+ * that the replies of a turn do not pile up in memory. Closes nothing. */
+void conn_send_early(struct conn *c, size_t added);
 
 /* --- conn_socket.c ---------------------------------------------------------------------------- */
 

@@ -1,7 +1,8 @@
 /* conn_output.c -- replies on their way to the client.
  *
  *     reply made -> outgoing -> the end of the turn: sent, in the order in which they were made
- *                        \--> conn_answer(): at once, so that the client works meanwhile */
+ *                        \--> conn_answer(): at once, so that the client works meanwhile
+ *                        \--> conn_send_early(): a large one, while it is in the processor's cache */
 
 #include "server/conn.h"
 
@@ -14,6 +15,7 @@
 #include "server/server.h"
 
 #define OUT_MEMORY_KEPT (16 * 1024) /* bytes that an idle connection keeps for output */
+#define EARLY_BYTES ((size_t)64 << 10)
 /* Unsent, to a client that is asked for a password: more would count against those who know it. */
 #define UNAUTHENTICATED_UNSENT_MAX CONN_READ_SIZE
 
@@ -111,16 +113,27 @@ static void conn_send(struct conn *c)
         conn_make_ready(c);
 }
 
+static bool may_send_early(const struct conn *c)
+{
+    return c->state < CONN_CLOSING && !c->writes_enabled && !c->lost_reply;
+}
+
 void conn_answer(struct conn *c)
 {
     const bool is_next = queue_first(&c->server->outgoing) == &c->out_node;
-    if (!is_next || c->slot_count > 0 || c->state >= CONN_CLOSING || c->writes_enabled ||
-        c->lost_reply)
+    if (!is_next || c->slot_count > 0 || !may_send_early(c))
         return;
     if (!write_output(c) || c->out.size > 0)
         return; /* for the end of the turn: the shard is in the middle of something */
     queue_remove(&c->out_node);
     c->has_output = false;
+}
+
+void conn_send_early(struct conn *c, size_t added)
+{
+    const size_t size = c->out.size, before = size - MIN(added, size);
+    if (size / EARLY_BYTES > before / EARLY_BYTES && may_send_early(c))
+        write_output(c); /* a failure shows again at the end of the turn */
 }
 
 void conns_flush(struct server *s)

@@ -214,7 +214,9 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
     const bool was_write = slot->flight == FLIGHT_WRITE;
     if (was_write)
         write_window_note(&c->write_window, work_of(slot, reply));
+    const size_t size = reply_size_from(reply, slot->reply_from);
     slot_complete(slot);
+    conn_send_early(c, size);
     if (was_write && !c->server->status.is_alone)
         conn_answer(c); /* the client works while the replies of others are made */
 }

@@ -51,6 +51,25 @@ static void a_pipeline_is_answered_by_one_send(void **state)
     assert_string_equal(sent(w->client), "+OK\r\n+OK\r\n");
 }
 
+/* Else they pile up in a buffer that is copied as it grows, and gets new pages for each turn. */
+static void large_replies_of_a_pipeline_leave_as_they_are_made(void **state)
+{
+    enum { SIZE = 40000 };
+    static char reply[SIZE + 1];
+    struct world *w = *state;
+    memset(reply, '+', SIZE - 2);
+    memcpy(reply + SIZE - 2, "\r\n", 3);
+    ask(w, w->client, "GET a\r\nGET b\r\nGET c\r\nGET d\r\n");
+    fake_answer(w->server, 0, reply);
+    assert_int_equal(w->conn->bytes_out, 0);
+    fake_answer(w->server, 1, reply);
+    assert_int_equal(w->conn->bytes_out, 2 * SIZE);
+    fake_answer(w->server, 2, ":3\r\n");
+    fake_answer(w->server, 3, ":4\r\n");
+    assert_int_equal(w->conn->bytes_out, 2 * SIZE);
+    assert_string_equal(received(w) + (size_t)2 * SIZE, ":3\r\n:4\r\n");
+}
+
 /* A message that was published goes before the reply to who published it. */
 static void what_is_older_leaves_first(void **state)
 {
@@ -188,6 +207,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_write_is_answered_before_the_others_are),
         TEST(a_pipeline_is_answered_by_one_send),
+        TEST(large_replies_of_a_pipeline_leave_as_they_are_made),
         TEST(each_monitor_gets_a_line_once_until_it_leaves),
         TEST(a_push_that_a_reply_causes_follows_earlier_ones),
         TEST(no_push_gets_into_a_reply_while_another_client_is_answered),
