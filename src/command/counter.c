@@ -12,7 +12,7 @@ static void add(struct exec *x, int64_t increment)
     int64_t value = 0;
     if (o.type == TYPE_NONE)
         object_create(&o, TYPE_STRING, ENCODING_INT);
-    else if (!bytes_to_int64(object_string(&o), &value)) {
+    else if (!bytes_to_int64(object_string_if_short(&o), &value)) {
         object_close(&o);
         reply_not_an_integer(x);
         return;
@@ -68,7 +68,7 @@ static void incrbyfloat(struct exec *x)
     struct object o;
     if (!open_key(x, 1, TYPE_STRING, &o))
         return;
-    const struct bytes value = o.type == TYPE_NONE ? BYTES("0") : object_string(&o);
+    const struct bytes value = o.type == TYPE_NONE ? BYTES("0") : object_string_if_short(&o);
     struct bytes sum;
     switch (decimal_add(value, x->args[2], x->arena, &sum)) {
     case DECIMAL_INVALID:

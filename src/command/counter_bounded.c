@@ -270,7 +270,7 @@ static void increx(struct exec *x)
         !(o.by_float != 0 ? parse_decimals(x, &o) : parse_whole(x, &o, &w)) ||
         !parse_expiry(x, &o, &deadline) || !open_key(x, 1, TYPE_STRING, &key))
         return;
-    const struct bytes old = key.type == TYPE_NONE ? BYTES("0") : object_string(&key);
+    const struct bytes old = key.type == TYPE_NONE ? BYTES("0") : object_string_if_short(&key);
     const bool good = o.by_float != 0 ? add_decimals(x, &o, old, &out)
                                       : add_whole(x, &o, &w, old, &out);
     if (good && !out.is_refused)

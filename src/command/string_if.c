@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/xxh3.h"
+#include "command/long_read.h"
 #include "command/string.h"
 #include "command/table.h"
 
@@ -33,17 +34,18 @@ static void digest_hex(struct bytes value, char hex[static DIGEST_HEX_SIZE + 1])
 bool value_condition_holds(struct exec *x, struct object *o, enum value_condition condition,
                            uint32_t n, bool *holds)
 {
-    const struct bytes wanted = x->args[n], value = object_string(o);
+    const struct bytes wanted = x->args[n];
     if (condition == IF_EQUAL || condition == IF_NOT_EQUAL) {
-        *holds = bytes_equal(value, wanted) == (condition == IF_EQUAL);
+        *holds = object_string_equals(o, wanted) == (condition == IF_EQUAL);
         return true;
     }
     char hex[DIGEST_HEX_SIZE + 1];
     if (wanted.size != DIGEST_HEX_SIZE) {
+        object_string_charge(o, object_string_size(o));
         reply_error(x, "ERR must be exactly 16 hexadecimal characters");
         return false;
     }
-    digest_hex(value, hex);
+    digest_hex(object_string(o), hex);
     *holds = bytes_equal_nocase_string(wanted, hex) == (condition == IF_DIGEST);
     return true;
 }
@@ -57,9 +59,11 @@ static void digest(struct exec *x)
     char hex[DIGEST_HEX_SIZE + 1];
     if (!open_key_or_null(x, 1, TYPE_STRING, &o))
         return;
-    digest_hex(object_string(&o), hex);
+    if (!long_read_takes_part(x, &o, o.count)) {
+        digest_hex(object_string(&o), hex);
+        reply_bulk_string(x, hex);
+    }
     object_close(&o);
-    reply_bulk_string(x, hex);
 }
 
 /* Whether o, which is there, may go; false, with the error as the reply, where the condition makes
@@ -103,7 +107,7 @@ static void delifeq(struct exec *x)
     struct object o;
     if (!open_key(x, 1, TYPE_STRING, &o))
         return;
-    const bool goes = o.type != TYPE_NONE && bytes_equal(object_string(&o), x->args[2]);
+    const bool goes = o.type != TYPE_NONE && object_string_equals(&o, x->args[2]);
     if (goes)
         delete_key(x, &o);
     object_close(&o);

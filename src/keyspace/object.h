@@ -143,6 +143,10 @@ void object_set_use(struct object *o, enum access_kept kept, uint64_t value);
 size_t object_string_size(const struct object *o);
 /* The whole value; of a long one put together in memory of the object. */
 struct bytes object_string(struct object *o);
+/* For numbers: one above OBJECT_WHOLE_STRING_MAX is not read, and seems empty. */
+struct bytes object_string_if_short(struct object *o);
+/* One of another size is not read. */
+bool object_string_equals(struct object *o, struct bytes value);
 /* count bytes from offset on, cut at the end of the value. */
 struct bytes object_string_range(struct object *o, size_t offset, size_t count);
 /* The same bytes, which all lie within the value, behind those of out. */

@@ -135,6 +135,24 @@ struct bytes object_string(struct object *o)
     return object_string_range(o, 0, object_string_size(o));
 }
 
+struct bytes object_string_if_short(struct object *o)
+{
+    const size_t size = object_string_size(o);
+    if (size <= OBJECT_WHOLE_STRING_MAX)
+        return object_string(o);
+    object_string_charge(o, size);
+    return BYTES_NONE;
+}
+
+bool object_string_equals(struct object *o, struct bytes value)
+{
+    const size_t size = object_string_size(o);
+    if (size == value.size)
+        return bytes_equal(object_string(o), value);
+    object_string_charge(o, size);
+    return false;
+}
+
 static enum encoding encoding_of(struct bytes value)
 {
     int64_t number;

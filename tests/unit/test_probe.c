@@ -253,6 +253,34 @@ static void elements_that_one_walk_brings_cost_a_script_the_same(void **state)
     assert_int_equal(touched[0], touched[1]);
 }
 
+/* Scripts pay as they did when these read the value. */
+static void a_long_string_is_not_read_where_its_size_decides(void **state)
+{
+    (void)state;
+    static const struct example examples[] = {
+        {"incr t", "-ERR value is not an integer", 0, 0},
+        {"decrby t 2", "-ERR value is not an integer", 0, 0},
+        {"incrbyfloat t 1", "-ERR value is not a valid float", 0, 0},
+        {"increx t", "-ERR value is not an integer", 0, 0},
+        {"increx t BYFLOAT 1", "-ERR value is not a valid float", 0, 0},
+        {"set t new IFEQ old", "$-1", 0, 0},
+        {"set t new IFNE old", "+OK", 0, 0},
+        {"set t new IFDEQ short", "-ERR must be exactly", 0, 0},
+        {"delex t IFEQ old", ":0", 0, 0},
+        {"delex t IFNE old", ":1", 0, 0},
+        {"delifeq t old", ":0", 0, 0},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(examples); i++) {
+        struct sw_world w;
+        begin(&w);
+        const uint64_t before = keyspace_touched(shard_keyspace(w.shard));
+        run(&w, &examples[i]);
+        assert_in_range(keyspace_touched(shard_keyspace(w.shard)) - before, 100003 / TOUCHED_BYTES,
+                        100003 / TOUCHED_BYTES + 2);
+        sw_clear(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -261,6 +289,7 @@ int main(void)
         cmocka_unit_test(a_large_write_waits_for_key_group_and_ids_before_the_log),
         cmocka_unit_test(the_fences_of_each_level_are_fetched_where_a_member_is_and_goes),
         cmocka_unit_test(the_id_of_a_client_that_may_wait_is_no_argument),
+        cmocka_unit_test(a_long_string_is_not_read_where_its_size_decides),
         cmocka_unit_test(what_a_walk_deletes_is_not_looked_up),
         cmocka_unit_test(elements_that_one_walk_brings_cost_a_script_the_same),
     };
