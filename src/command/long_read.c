@@ -6,11 +6,11 @@
 
 #include "base/prng.h"
 #include "command/keyspec.h"
+#include "command/rehearsal.h"
 #include "command/settings.h"
 #include "keyspace/object.h"
 #include "keyspace/view.h"
 
-#define ROW_BYTES (LONG_READ_BYTES / LONG_READ_ROWS)
 #define CHUNK_BYTES 4096 /* of a string in one row */
 /* Rows that are not flushed must be copied for the view. Where they are more than these and half
  * of all, the read is one of memory, and hardly takes longer than the copy. */
@@ -114,11 +114,11 @@ static bool add_part(struct exec *x, uint64_t work, struct view *view)
 
 bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
 {
-    const uint64_t work = rows + bytes / ROW_BYTES;
+    const uint64_t work = long_read_work_of(rows, bytes);
     if (x->is_taken || !is_long(x, work) || waits_for_room(x, work))
         return x->is_taken;
     if (x->rehearsal != NULL)
-        return x->is_taken = true;
+        return rehearsal_end_long(x, work);
     if (x->in_script)
         return add_part(x, work, view_open_state(x->keyspace));
     const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
@@ -220,12 +220,14 @@ bool lookups_read_string(struct exec *x, struct lookups *l, uint64_t size)
     if (size <= OBJECT_WHOLE_STRING_MAX || l->bytes == UINT64_MAX)
         return true;
     l->bytes += size;
-    const uint64_t work = l->bytes / ROW_BYTES, done = x->arg_count - 1 - l->left;
+    const uint64_t work = long_read_work_of(0, l->bytes), done = x->arg_count - 1 - l->left;
     if (!is_long(x, work))
         return true;
     l->bytes = UINT64_MAX;
-    x->is_taken = x->rehearsal != NULL;
-    if (!long_read_takes_unnamed(x, work / LOOKUP_ROWS * (done + l->left) / done + 1))
+    const uint64_t lookups = work / LOOKUP_ROWS * (done + l->left) / done + 1;
+    if (x->rehearsal != NULL)
+        rehearsal_end_long(x, LOOKUP_ROWS * lookups);
+    if (!long_read_takes_unnamed(x, lookups))
         return true;
     l->misses = UINT64_MAX;
     note_uses(x, l->left);
@@ -259,7 +261,8 @@ uint64_t long_read_rows_of_state(const struct exec *x)
 {
     struct cache_stats stats;
     cache_stats(keyspace_cache(x->keyspace), &stats);
-    const uint64_t copied = stats.dirty_rows + (stats.dirty_bytes + stats.frozen_bytes) / ROW_BYTES;
+    const uint64_t copied =
+        long_read_work_of(stats.dirty_rows, stats.dirty_bytes + stats.frozen_bytes);
     return MAX(x->long_rows, copied - MIN(copied, DIRTY_ROWS));
 }
 

@@ -26,6 +26,12 @@ struct object;
 /* Each kind has its own workers. However many clients run KEYS, a large value finds one. */
 enum long_kind { LONG_PLAIN, LONG_HUGE, LONG_SCRIPT, LONG_KINDS };
 
+/* In rows; bytes count as in LONG_READ_BYTES. */
+static inline uint64_t long_read_work_of(uint64_t rows, uint64_t bytes)
+{
+    return rows + bytes / (LONG_READ_BYTES / LONG_READ_ROWS);
+}
+
 /* rows_min: from which on a read is long. */
 static inline enum long_kind long_kind_of(bool is_script, uint64_t work, uint64_t rows_min)
 {
@@ -89,7 +95,7 @@ struct long_task {
 void long_read_set_task(struct long_read *r, struct long_task *task);
 struct long_task *long_read_task(const struct long_read *r); /* or NULL */
 bool long_read_is_script(const struct long_read *r);         /* after long_read_detach() */
-/* The estimate by which it was taken, in rows; bytes count as in LONG_READ_BYTES. */
+/* The estimate by which it was taken (long_read_work_of()). */
 uint64_t long_read_work(const struct long_read *r);
 /* Only its command and arguments may be looked at. */
 const struct exec *long_read_first(const struct long_read *r);

@@ -8,11 +8,15 @@
 #include "base/prng.h"
 #include "command/keyspec.h"
 #include "command/long_read.h"
+#include "command/room.h"
 #include "command/settings.h"
 #include "keyspace/object.h"
 #include "keyspace/view.h"
 
 #define ROWS_BYTES_MAX ((size_t)8 << 20) /* it keeps the rows that it has read */
+/* A byte of a reply is charged twice, and each element besides: all that is not long fits. */
+#define MADE_MAX (3 * LONG_READ_BYTES)
+#define SCANNED_TIMES 8 /* a look-up takes as long as so many steps of a walk */
 
 struct rehearsal {
     bool (*is_wanted)(void *context);
@@ -21,6 +25,7 @@ struct rehearsal {
     struct settings settings;
     uint8_t hash_key[SIPHASH_KEY_SIZE];
     uint64_t seed, store_version, now_ms, long_rows;
+    uint64_t long_work; /* by which it has ended early (long_read_work_of()); 0: it has not */
     struct buf rows; /* cache_record() */
     struct slot_keys slot;
     uint32_t tag;
@@ -92,12 +97,14 @@ static void run_on(struct rehearsal *r, struct keyspace *keyspace)
         .reply = {.out = &out, .protocol = 2, .size_max = LONG_READ_BYTES},
         .host = &host,
         .level = r->level,
-        .made_max = LONG_READ_BYTES,
+        .made_max = MADE_MAX,
         .long_rows = r->long_rows,
         .rehearsal = r,
     };
     if (r->command->walks) {
         r->command->run(&x);
+        if (!x.is_taken && room_is_over(&x))
+            r->long_work = long_read_work_of(0, x.made);
     } else if (has_small_keys(&x)) {
         view_stored_write(keyspace, r->now_ms);
         r->command->run(&x);
@@ -119,6 +126,45 @@ void rehearsal_run(struct rehearsal *r, struct kv *state, bool (*is_wanted)(void
     if (r->db < keyspace_database_count(keyspace))
         run_on(r, keyspace);
     view_stored_close(keyspace);
+}
+
+static void scan_keys(const struct rehearsal *r, struct keyspace *keyspace,
+                      bool (*is_wanted)(void *context), void *context)
+{
+    struct arena arena;
+    struct key_list keys;
+    arena_init(&arena);
+    const struct exec x = {.command = r->command,
+                           .args = r->args,
+                           .arg_count = r->arg_count,
+                           .arena = &arena,
+                           .level = r->level};
+    bool goes_on = keyspec_extract(&x, &keys);
+    for (size_t i = 0; goes_on && i < keys.count; i++) {
+        struct object o;
+        if (object_open(keyspace, r->db, r->args[keys.keys[i].position], &o) &&
+            long_read_work_of(o.type == TYPE_STRING ? 0 : o.count, o.size_bytes) <=
+                SCANNED_TIMES * r->long_work)
+            goes_on = object_scan_rows(&o, is_wanted, context);
+        object_close(&o);
+    }
+    arena_clear(&arena);
+}
+
+void rehearsal_scan(const struct rehearsal *r, struct kv *state, bool (*is_wanted)(void *context),
+                    void *context)
+{
+    struct keyspace *keyspace = r->long_work > 0 ? view_stored(state, r->hash_key) : NULL;
+    if (keyspace == NULL)
+        return;
+    scan_keys(r, keyspace, is_wanted, context);
+    view_stored_close(keyspace);
+}
+
+bool rehearsal_end_long(struct exec *x, uint64_t work)
+{
+    x->rehearsal->long_work = work;
+    return x->is_taken = true;
 }
 
 bool rehearsal_goes_on(const struct exec *x)

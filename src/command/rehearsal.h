@@ -28,6 +28,13 @@ void rehearsal_run(struct rehearsal *r, struct kv *state, bool (*is_wanted)(void
                    void *context);
 /* Before each such key; true where x is no rehearsal. */
 bool rehearsal_goes_on(const struct exec *x);
+/* For long_read.c: the read is a long one, of so much work. Returns x->is_taken, which it sets. */
+bool rehearsal_end_long(struct exec *x, uint64_t work);
+/* Behind a run that has ended so, where no worker will take the command because it writes: reads
+ * all rows of its keys, but not of those much larger than its work. The system's memory then has
+ * their blocks. is_wanted is asked before each row. */
+void rehearsal_scan(const struct rehearsal *r, struct kv *state, bool (*is_wanted)(void *context),
+                    void *context);
 /* For RANDOMKEY: the slot that it will draw, which the files alone do not tell. */
 struct slot_keys rehearsal_slot(const struct rehearsal *r);
 /* Behind the run, to the keyspace that it was made of: the rows that it has looked up, as far as

@@ -129,6 +129,8 @@ void object_delete(struct object *o);
 void object_rename(struct object *o, uint32_t db, struct bytes name);
 /* Writes a copy of o, deadline included, under (db, name), which is absent. */
 void object_copy(struct object *o, uint32_t db, struct bytes name);
+/* Walks all its rows and keeps none. false: goes_on, asked before each, has ended that. */
+bool object_scan_rows(const struct object *o, bool (*goes_on)(void *context), void *context);
 void object_close(struct object *o);
 
 /* 0 takes the deadline off. Takes effect with object_save(). */

@@ -487,16 +487,36 @@ uint64_t object_row_count(const struct object *o)
     return o->type == TYPE_STRING ? o->count / 4096 + 1 : o->count;
 }
 
-uint64_t object_copy_rows(struct object *o)
+static void walk_all_rows(const struct object *o, struct cache_cursor *cursor)
 {
-    struct keyspace *k = o->keyspace;
-    const uint64_t version = keyspace_next_version(k);
     uint8_t lower[9], upper[9];
     lower[0] = upper[0] = 'I';
     put_be64(lower + 1, o->version);
     put_be64(upper + 1, o->version + 1);
+    cache_cursor_open(o->keyspace->cache, cursor, bytes_of(lower, 9), bytes_of(upper, 9), FORWARD);
+}
+
+bool object_scan_rows(const struct object *o, bool (*goes_on)(void *context), void *context)
+{
+    if (o->version == 0)
+        return true;
     struct cache_cursor cursor;
-    cache_cursor_open(k->cache, &cursor, bytes_of(lower, 9), bytes_of(upper, 9), FORWARD);
+    struct bytes key, value;
+    bool is_wanted;
+    walk_all_rows(o, &cursor);
+    do
+        is_wanted = goes_on(context);
+    while (is_wanted && cache_cursor_next(&cursor, &key, &value));
+    cache_cursor_close(&cursor);
+    return is_wanted;
+}
+
+uint64_t object_copy_rows(struct object *o)
+{
+    struct keyspace *k = o->keyspace;
+    const uint64_t version = keyspace_next_version(k);
+    struct cache_cursor cursor;
+    walk_all_rows(o, &cursor);
     struct buf to = {0};
     struct bytes key, value;
     while (cache_cursor_next(&cursor, &key, &value)) {

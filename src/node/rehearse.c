@@ -17,6 +17,8 @@
 #define PROBE_PAUSE 4      /* times as long as each took in vain: an entry may have hundreds */
 #define RUN_MIN_US 250     /* as which one counts at least, with its way to a thread and back */
 #define RUN_MAX_US 1000000 /* a flush may wait for its snapshot */
+/* A scan ends after so many without a sleep. One read of the disk may bring a third as many. */
+#define SCAN_AWAKE_ROWS 32768
 #define COST 3 /* of a rehearsal, in fetches of a row: walks have to sleep that much longer */
 
 struct rehearsal_job {
@@ -40,6 +42,25 @@ static bool is_wanted(void *context)
     return run_us(j) < RUN_MAX_US && !shard_stops(j->shard);
 }
 
+struct scan {
+    struct rehearsal_job *job;
+    struct sleep_watch watch;
+    uint64_t rows;
+};
+
+/* Where it does not sleep, the data loop will not either. */
+static bool is_scan_wanted(void *context)
+{
+    struct scan *scan = context;
+    const struct shard_options *o = &scan->job->shard->o;
+    if (++scan->rows % SCAN_AWAKE_ROWS == 0) {
+        if (sleep_watch_end(o, scan->watch) == 0)
+            return false;
+        scan->watch = sleep_watch_begin(o);
+    }
+    return is_wanted(scan->job);
+}
+
 static void work(struct job *job)
 {
     struct rehearsal_job *j = container_of(job, struct rehearsal_job, job);
@@ -49,6 +70,8 @@ static void work(struct job *job)
     const struct sleep_watch watch = sleep_watch_begin(&j->shard->o);
     j->began_us = watch.began_us;
     rehearsal_run(j->rehearsal, state, is_wanted, j);
+    if (j->awaited.is_ahead)
+        rehearsal_scan(j->rehearsal, state, is_scan_wanted, &(struct scan){j, watch, 0});
     j->slept_us = sleep_watch_end(&j->shard->o, watch);
     j->took_us = run_us(j);
     kv_close(state);

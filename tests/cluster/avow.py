@@ -321,6 +321,12 @@ class Node:
                 sizes[path] = os.path.getsize(path)
         return sizes
 
+    def cool(self):
+        """The state's files leave the system's memory."""
+        for path in self.tables():
+            with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
     def terminate(self, seconds=20):
         self.process.terminate()
         return self.process.wait(seconds)

@@ -32,21 +32,33 @@ def need_read_counts() -> None:
         raise Skipped("the kernel does not count what threads read")
 
 
-def bytes_read(node: Node) -> tuple[int, int]:
-    """From files: by the main thread, and by all."""
+def bytes_read(node: Node, counter: str = "rchar") -> tuple[int, int]:
+    """From files, with "read_bytes" from the disk: by the main thread, and by all."""
     def of(directory: str) -> int:
         with open(directory + "/io") as file:
-            return int(file.readline().split()[1])
+            return int(dict(line.split(": ") for line in file)[counter])
     process = "/proc/%d" % node.process.pid
     return of("%s/task/%d" % (process, node.process.pid)), of(process)
 
 
-def is_fetched(node: Node, what: str, do: Callable[[], object]) -> None:
-    before = bytes_read(node)
+def is_fetched(node: Node, what: str, do: Callable[[], object], counter: str = "rchar") -> None:
+    before = bytes_read(node, counter)
     do()
-    main, everybody = (now - then for now, then in zip(bytes_read(node), before))
+    main, everybody = (now - then for now, then in zip(bytes_read(node, counter), before))
     assert everybody > 100000, "%s: only %d bytes were read" % (what, everybody)
     assert main < everybody / 5, "%s: the main thread read %d of %d bytes" % (what, main, everybody)
+
+
+def is_fetched_from_disk(node: Node, what: str, do: Callable[[], object]) -> None:
+    """The main thread may read the same again, from the system's memory."""
+    def do_on_disk() -> None:
+        before = bytes_read(node, "read_bytes")
+        do()
+        if bytes_read(node, "read_bytes") == before:
+            raise Skipped("the files are in memory, not on a disk")
+
+    node.cool()
+    is_fetched(node, what, do_on_disk, "read_bytes")
 
 
 def let_readers_rest(node: Node, seconds: float = 0.02) -> None:
@@ -314,6 +326,55 @@ def others_go_on_beside_a_small_write_that_waits_for_the_disk() -> None:
         assert rounds >= 5, "the other client was served %d times before it" % rounds
 
 
+def values_just_below_a_long_read_are_rehearsed_whole() -> None:
+    size, part = 3500000, 35000
+    members = [value(i, part) for i in range(size // part)]
+
+    def fill_values(client: Client) -> None:
+        for key in ("get", "mget", "getrange"):
+            client.call("SET", key, value(key, size))
+        client.call("MSET", "a", value("a", size // 4), "b", value("b", size // 4))
+        client.call("SADD", "members", *members)
+        fill(client)
+
+    with slow_node(fill_values, cache_size="32mb") as node:
+        client = Client(node.address, 60)
+        client.call("EXISTS", *("key:%d" % i for i in range(ASKED)))  # the node learns that its disk is slow
+        requests: dict[str, Callable[[object], bool]] = {
+            "GET get": lambda reply: reply == value("get", size),
+            "MGET mget": lambda reply: reply == [value("mget", size)],
+            "GETRANGE getrange 1 -1": lambda reply: reply == value("getrange", size)[1:],
+            "SMEMBERS members": lambda reply: isinstance(reply, list) and set(reply) == set(members),
+            "BITOP XOR to a b": lambda reply: reply == size // 4,
+        }
+
+        def ask(words: str) -> None:
+            assert requests[words](client.call(*words.split())), words
+
+        for words in requests:
+            is_fetched_from_disk(node, words, functools.partial(ask, words))
+
+
+def a_reader_scans_the_large_sources_of_a_write() -> None:
+    count, size = 100, 130000
+    writes = {"COPY copy to": 1, "SUNIONSTORE to union": count, "SORT sort ALPHA LIMIT 0 1 STORE to": 1}
+
+    def fill_sources(client: Client) -> None:
+        for key in ("copy", "union", "sort"):
+            client.call("SADD", key, *(value((key, i), size) for i in range(count)))
+        fill(client)
+
+    with slow_node(fill_sources, cache_size="64mb") as node:
+        client = Client(node.address, 60)
+        client.call("EXISTS", *("key:%d" % i for i in range(ASKED)))
+
+        def write(words: str) -> None:
+            assert client.call(*words.split()) == writes[words], words
+
+        for words in writes:
+            is_fetched_from_disk(node, words, functools.partial(write, words))
+
+
 def members_that_are_popped_are_not_looked_up() -> None:
     """Their rows lie by hash, a block each; those of their scores lie together."""
     with slow_node(fill_large) as node:
@@ -440,4 +501,5 @@ TESTS = [the_readers_fetch_the_keys_that_a_replica_lacks,
          walks_of_writes_are_rehearsed_by_the_readers, others_go_on_beside_a_small_write_that_waits_for_the_disk,
          members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on,
          a_worker_reads_the_rows_of_what_was_deleted, a_reader_goes_ahead_of_who_consumes_a_large_queue,
-         the_readers_fetch_the_keys_that_may_be_evicted]
+         the_readers_fetch_the_keys_that_may_be_evicted, values_just_below_a_long_read_are_rehearsed_whole,
+         a_reader_scans_the_large_sources_of_a_write]

@@ -177,6 +177,8 @@ static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **
                  {"zunionstore hot 2 z s", ":600\r\n"},
                  {"zrangestore hot z 10 19 BYSCORE", ":10\r\n"},
                  {"geosearchstore hot z FROMLONLAT -180 -85 BYRADIUS 100 km", ":600\r\n"},
+                 {"copy s hot REPLACE", ":1\r\n"},
+                 {"bitop OR hot n0 t", ":100003\r\n"},
                  {"zdiffstore hot 2 z s", ":0\r\n"}};
     size_t count = 0;
     for (uint32_t i = 0; command_by_number(i) != NULL; i++)
@@ -185,7 +187,9 @@ static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         struct sw_world w;
         begin(&w, FEATURE_LEVEL_MAX);
-        write_now(&w, "EXISTS s z");
+        write_now(&w, "SETRANGE t 100000 end");
+        forget_rows(&w);
+        write_now(&w, "EXISTS s z t n0 hot");
         connect_peer(&w);
         const struct request r = naming(cases[i].text, 0);
         assert_true(waits(&w, &r));

@@ -164,7 +164,6 @@ static const char *const walks[] = {
     "lset l 300 v",
     "ltrim l 0 99",
     "spop s 5",
-    "copy h none",
 };
 
 static void begin_with_hll(struct sw_world *w)
@@ -320,6 +319,48 @@ static void a_rehearsed_write_bears_a_key_of_any_type_or_a_due_one(void **state)
     jobs_of(&w, "zcount z -inf +inf", ":600\r\n");
     jobs_of(&w, "lindex l 0", "$2\r\nv1\r\n");
     jobs_of(&w, "xack x g 5", ":1\r\n");
+    sw_clear(&w);
+}
+
+static bool counts_down(void *rows)
+{
+    return --*(uint32_t *)rows > 0;
+}
+
+/* How often its scan asks, if it is told to end at the most'th time. 10 rows are a long read. */
+static uint32_t scan_steps(struct sw_world *w, const char *text, uint32_t most)
+{
+    struct keyspace *k = shard_keyspace(w->shard);
+    struct kv *state = state_store_kv(w->options.store);
+    struct bytes args[32];
+    const struct request r = sw_words(text, 0, args);
+    keyspace_read_begin(k, keyspace_now(k));
+    const struct exec x = {.keyspace = k,
+                           .settings = machine_settings(shard_machine(w->shard)),
+                           .command = command_by_name(args[0]),
+                           .args = args,
+                           .arg_count = r.arg_count,
+                           .level = FEATURE_LEVEL_MAX,
+                           .long_rows = 10};
+    struct rehearsal *rehearsal = rehearsal_new(&x, 1, 0);
+    keyspace_read_end(k);
+    uint32_t left = most;
+    rehearsal_run(rehearsal, state, NULL, NULL);
+    rehearsal_scan(rehearsal, state, counts_down, &left);
+    rehearsal_free(rehearsal);
+    return most - left;
+}
+
+static void a_scan_reads_the_keys_of_a_long_read_unless_they_are_much_larger(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    assert_int_equal(scan_steps(&w, "lrange l 0 4", 9999), 0);
+    assert_int_equal(scan_steps(&w, "lrange l 0 19", 9999), 0);
+    assert_in_range(scan_steps(&w, "lrange l 0 99", 9999), 600, 650);
+    assert_in_range(scan_steps(&w, "zunion 3 s none z", 9999), 3 * 600, 3 * 650);
+    assert_int_equal(scan_steps(&w, "zunion 3 s none z", 50), 50);
     sw_clear(&w);
 }
 
@@ -559,6 +600,7 @@ int main(void)
         cmocka_unit_test(each_command_that_walks_is_rehearsed),
         cmocka_unit_test(each_write_that_walks_is_rehearsed_and_changes_nothing_by_that),
         cmocka_unit_test(a_rehearsed_write_bears_a_key_of_any_type_or_a_due_one),
+        cmocka_unit_test(a_scan_reads_the_keys_of_a_long_read_unless_they_are_much_larger),
         cmocka_unit_test(a_write_is_not_rehearsed_on_a_key_that_has_changed_or_is_large),
         cmocka_unit_test(a_key_that_is_not_there_is_looked_up_once),
         cmocka_unit_test(a_rehearsal_may_find_another_key_or_none),
