@@ -31,6 +31,11 @@ enum status kv_get(struct kv *kv, struct bytes key, struct buf *value, struct er
     return kv->ops->get(kv, key, value, e);
 }
 
+bool kv_surely_lacks(struct kv *kv, struct bytes key)
+{
+    return kv->ops->surely_lacks(kv, key);
+}
+
 enum status kv_get_many(struct kv *kv, struct kv_keys keys, struct kv_result *results,
                         struct buf *memory, struct error *e)
 {

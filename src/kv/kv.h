@@ -62,6 +62,10 @@ struct kv *kv_snapshot_briefly(struct kv *kv);
 /* The value replaces what is in *value. NOT_FOUND (and *value empty) when there is no such row. */
 enum status kv_get(struct kv *kv, struct bytes key, struct buf *value, struct error *e) MUST_CHECK;
 
+/* true: there is no such row, as filters in memory tell of nearly all. Never waits for the disk;
+ * false says nothing. Not of a snapshot. */
+bool kv_surely_lacks(struct kv *kv, struct bytes key);
+
 /* Many at once; results[i] answers keys[i], with bytes in *memory, whose old content goes. All are
  * read as of one moment. STATUS_OK, whether they are found or not. */
 struct kv_result {

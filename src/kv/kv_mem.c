@@ -196,6 +196,15 @@ static enum status mem_get(struct kv *kv, struct bytes key, struct buf *value, s
     return STATUS_OK;
 }
 
+static bool mem_surely_lacks(struct kv *kv, struct bytes key)
+{
+    struct buf value = {0};
+    struct error e;
+    const enum status status = mem_get(kv, key, &value, &e);
+    buf_clear(&value);
+    return status == STATUS_NOT_FOUND;
+}
+
 static enum status mem_get_many(struct kv *kv, struct kv_keys keys, struct kv_result *results,
                                 struct buf *memory, struct error *e)
 {
@@ -473,6 +482,7 @@ static const struct kv_ops mem_kv_ops = {
     .close = mem_close,
     .snapshot = mem_snapshot,
     .get = mem_get,
+    .surely_lacks = mem_surely_lacks,
     .get_many = mem_get_many,
     .write = mem_write_batch,
     .drop_range = mem_drop_range,

@@ -23,6 +23,7 @@
 #define TRASH_DIR ROCKS_INGEST_DIR "/trash" /* there every release sweeps it */
 #define WAIT_FOR_ROOM_NS 100000000
 #define OPEN_BYTES ((uint64_t)1 << 20)
+#define BLOCK_CACHE_TIER 1 /* rocksdb ReadTier: no file is read */
 
 static const struct kv_ops rocks_ops;
 
@@ -82,6 +83,8 @@ static void make_options(struct kv_rocks *k, const struct kv_options *options)
     k->options = rocks_options(options, &k->cache);
     k->read_options = rocksdb_readoptions_create();
     rocksdb_readoptions_set_verify_checksums(k->read_options, 1);
+    k->memory_options = rocksdb_readoptions_create();
+    rocksdb_readoptions_set_read_tier(k->memory_options, BLOCK_CACHE_TIER);
     k->write_options = rocksdb_writeoptions_create();
     rocksdb_writeoptions_set_sync(k->write_options, 1);
     k->batch = rocksdb_writebatch_create();
@@ -100,6 +103,7 @@ static void rocks_free(struct kv_rocks *k)
     rocksdb_writebatch_destroy(k->batch);
     rocksdb_writeoptions_destroy(k->write_options);
     rocksdb_readoptions_destroy(k->read_options);
+    rocksdb_readoptions_destroy(k->memory_options);
     rocksdb_options_destroy(k->options);
     rocksdb_cache_destroy(k->cache);
     free(k);
@@ -304,6 +308,20 @@ enum status rocks_get_with(struct kv_rocks *k, const rocksdb_readoptions_t *opti
 static enum status rocks_get(struct kv *kv, struct bytes key, struct buf *value, struct error *e)
 {
     return rocks_get_with(rocks_of(kv), rocks_of(kv)->read_options, key, value, e);
+}
+
+/* Where RocksDB would have to read, it gives an error or an empty row. rocksdb_key_may_exist() is
+ * of no use: it takes other errors for absence. */
+static bool rocks_surely_lacks(struct kv *kv, struct bytes key)
+{
+    struct kv_rocks *k = rocks_of(kv);
+    char *text = NULL;
+    rocksdb_pinnableslice_t *slice =
+        rocksdb_get_pinned(k->db, k->memory_options, rocks_chars(key), key.size, &text);
+    const bool lacks = slice == NULL && text == NULL;
+    rocksdb_pinnableslice_destroy(slice);
+    rocksdb_free(text);
+    return lacks;
 }
 
 static struct kv_iterator *rocks_iterate(struct kv *kv, struct kv_range range, enum kv_walk how)
@@ -614,6 +632,7 @@ static const struct kv_ops rocks_ops = {
     .close = rocks_close,
     .snapshot = rocks_snapshot,
     .get = rocks_get,
+    .surely_lacks = rocks_surely_lacks,
     .get_many = rocks_get_many,
     .write = rocks_write,
     .drop_range = rocks_drop_range,

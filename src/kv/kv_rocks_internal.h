@@ -28,7 +28,7 @@ struct kv_rocks {
     rocksdb_column_family_handle_t *family;
     rocksdb_options_t *options;
     rocksdb_cache_t *cache;
-    rocksdb_readoptions_t *read_options;
+    rocksdb_readoptions_t *read_options, *memory_options;
     rocksdb_writeoptions_t *write_options;
     rocksdb_writebatch_t *batch;
     struct wal_fill fill; /* with WAL only */

@@ -14,10 +14,13 @@
  * A row that did not come, or has gone again, is read by the command itself, as ever: nothing is
  * decided here but how long the loop waits.
  *
- * A row of a file that is in the system's memory, and one that is not there (filters tell), take
- * less than handing it to a thread. So threads are asked for only while reads sleep. Their duration
- * alone does not tell: readers that compete for processors look as slow as a disk. Many quick
- * reads hold the loop, too: a request that waits alone leaves it only the first ones. */
+ * A row of a file that is in the system's memory takes less than handing it to a thread. So threads
+ * are asked for only while reads sleep. Their duration alone does not tell: readers that compete
+ * for processors look as slow as a disk. Many quick reads hold the loop, too: a request that waits
+ * alone leaves it only the first ones.
+ *
+ * That a row is not there, as of a new key, the store's filters tell without the disk. The loop
+ * asks them first while that holds of most rows: for the others it is work in vain. */
 
 #include "node/shard_internal.h"
 
@@ -38,6 +41,7 @@
 #define FEW_ARGS 3        /* a key and an element */
 #define IDLE_MAX 256      /* struct fetch that are kept for later */
 #define EARLY_WRITES 256  /* that are looked at early, behind the last one that lacked a row */
+#define MOSTLY 500        /* permille */
 #define VALUE_KEPT_BYTES ((size_t)16 << 10)
 
 #define SLOW_US 20 /* reads sleep for so long on average: threads, */
@@ -162,6 +166,17 @@ static void take(struct shard *s, struct bytes key, const struct buf *value, enu
         cache_take(s->cache, key, status == STATUS_OK ? &found : NULL, store_version);
 }
 
+static uint32_t *absent_permille(struct shard *s, struct awaited awaited)
+{
+    return &s->fetches.absent_permille[awaited.reads != NULL];
+}
+
+static void note_presence(struct shard *s, struct awaited awaited, bool is_there)
+{
+    uint32_t *permille = absent_permille(s, awaited);
+    *permille = (*permille * (SMOOTHING - 1) + (is_there ? 0 : 1000)) / SMOOTHING;
+}
+
 static bool is_for_entry(struct awaited awaited)
 {
     return awaited.reads == NULL && !awaited.is_ahead;
@@ -200,6 +215,7 @@ static void done(struct job *job)
     if (f->is_timed)
         sleeps_note(&s->fetches.sleeps, f->slept_us);
     take(s, buf_bytes(&f->key), &f->value, f->status, f->store_version);
+    note_presence(s, f->awaited, f->status != STATUS_NOT_FOUND);
     if (f->early != NULL)
         *f->early = NULL;
     end_row(s, f->awaited);
@@ -300,6 +316,7 @@ struct search {
     struct awaited awaited;
     uint32_t pass; /* how often these rows were looked for before */
     uint32_t found; /* by the loop itself */
+    uint32_t filtered; /* of which the filters were asked */
     bool is_lone;
 };
 
@@ -343,14 +360,31 @@ static bool take_over(const struct search *search, struct bytes key)
     return true;
 }
 
+/* true: the cache knows by now that there is no such row. */
+static bool is_filtered_out(struct search *search, struct bytes key)
+{
+    struct shard *s = search->shard;
+    if (s->o.always_fetch || *absent_permille(s, search->awaited) < MOSTLY ||
+        (!is_for_entry(search->awaited) && search->filtered++ >= QUICK_ROWS) ||
+        !kv_surely_lacks(state_store_kv(s->o.store), key))
+        return false;
+    cache_take(s->cache, key, NULL, cache_store_version(s->cache));
+    note_presence(s, search->awaited, false);
+    return true;
+}
+
 static void fetch_row(void *context, struct bytes key)
 {
     struct search *search = context;
     struct shard *s = search->shard;
     const struct awaited awaited = search->awaited;
     const bool has_many = awaited.reads != NULL && search->found >= QUICK_ROWS;
+    if (is_filtered_out(search, key))
+        return;
     if (!uses_threads(s, search->is_lone) && !has_many) {
-        search->found += read_here(s, key);
+        const bool is_there = read_here(s, key);
+        search->found += is_there;
+        note_presence(s, awaited, is_there);
         return;
     }
     if (awaited.rows == NULL)

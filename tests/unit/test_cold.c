@@ -589,13 +589,32 @@ static void the_rows_of_a_replay_are_fetched(void **state)
     end(&w, NULL, 0);
 }
 
+#define STORED_KEYS 4000
+
+static int next_key;
+
+/* Keys from key:0 on are on the disk alone, and each read takes read_us. */
+static void begin_measuring(struct sw_world *w, uint64_t read_us)
+{
+    char text[64];
+    begin(w);
+    w->holds_fetches = false;
+    for (int i = 0; i < STORED_KEYS; i++) {
+        sprintf(text, "SET key:%d old", i);
+        sw_write(w, NULL, text);
+    }
+    forget_rows(w);
+    measure_reads(w, read_us);
+    w->shard->warming.next_us = NEVER; /* seconds pass */
+    next_key = 0;
+}
+
 /* How many of the 10 rows of an entry went to threads. */
 static uint32_t fetched_of_entry(struct sw_world *w)
 {
-    static int key;
     char text[64];
     for (int i = 0; i < 10; i++) {
-        sprintf(text, "SET key:%d v", key++);
+        sprintf(text, "SET key:%d v", next_key++);
         sw_write(w, NULL, text);
     }
     turns(w);
@@ -616,8 +635,7 @@ static void threads_read_only_while_reads_sleep(void **state)
 {
     (void)state;
     struct sw_world w;
-    begin(&w);
-    measure_reads(&w, 100);
+    begin_measuring(&w, 100);
     assert_int_equal(fetched_in_the_end(&w), 0);
     reads_sleep = true;
     assert_int_equal(fetched_in_the_end(&w), 10);
@@ -631,9 +649,7 @@ static void behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop(void **stat
 {
     (void)state;
     struct sw_world w;
-    begin(&w);
-    measure_reads(&w, 400);
-    w.shard->warming.next_us = NEVER; /* seconds pass */
+    begin_measuring(&w, 400);
     reads_sleep = true;
     fetched_in_the_end(&w);
     for (int quick = 0; quick < 4; quick++) {
@@ -644,6 +660,54 @@ static void behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop(void **stat
         reads_sleep = true;
         assert_int_equal(fetched_of_entry(&w), 9);
     }
+    reads_sleep = false;
+    end(&w, NULL, 0);
+}
+
+static void while_most_keys_are_new_only_the_others_go_to_threads(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin_measuring(&w, 400);
+    reads_sleep = true;
+    assert_int_equal(fetched_in_the_end(&w), 10);
+    next_key = STORED_KEYS;
+    assert_int_equal(fetched_of_entry(&w), 10);
+    assert_int_equal(fetched_in_the_end(&w), 0);
+    sw_write(&w, &r, "DEL none key:3999 neither");
+    assert_int_equal(fetched_rows(&w), 1);
+    assert_string_equal(sw_reply(&r), ":1\r\n");
+    reads_sleep = false;
+    end(&w, &r, 1);
+}
+
+/* How many of the rows of a read of so many new keys went to threads. */
+static uint32_t fetched_of_absent(struct sw_world *w, uint32_t count)
+{
+    static char names[300][16];
+    struct bytes args[1 + ARRAY_COUNT(names)] = {BYTES("EXISTS")};
+    struct sw_request r = {.slot.owner = "x"};
+    for (uint32_t i = 0; i < count; i++)
+        args[1 + i] = bytes_of(names[i], (size_t)sprintf(names[i], "none:%d", next_key++));
+    const struct request exists = {.kind = REQ_COMMAND, .args = args, .arg_count = 1 + count};
+    assert_true(shard_read(w->shard, &exists, &r.slot, false));
+    const uint32_t fetched = fetched_rows(w);
+    assert_string_equal(sw_reply(&r), ":0\r\n");
+    sw_request_clear(&r);
+    return fetched;
+}
+
+static void the_loop_asks_the_filters_for_the_first_rows_of_a_read_alone(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin_measuring(&w, 400);
+    reads_sleep = true;
+    fetched_in_the_end(&w);
+    assert_int_equal(fetched_of_absent(&w, 20), 20);
+    assert_int_equal(fetched_of_absent(&w, 20), 0);
+    assert_int_equal(fetched_of_absent(&w, 300), 300 - 256);
     reads_sleep = false;
     end(&w, NULL, 0);
 }
@@ -982,6 +1046,8 @@ int main(void)
         cmocka_unit_test(the_rows_of_a_replay_are_fetched),
         cmocka_unit_test(threads_read_only_while_reads_sleep),
         cmocka_unit_test(behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop),
+        cmocka_unit_test(while_most_keys_are_new_only_the_others_go_to_threads),
+        cmocka_unit_test(the_loop_asks_the_filters_for_the_first_rows_of_a_read_alone),
         cmocka_unit_test(who_left_while_his_row_was_read_is_not_answered),
         cmocka_unit_test(a_long_read_sees_its_moment_while_others_go_on),
         cmocka_unit_test(long_reads_in_an_entry_see_their_place_in_it),

@@ -161,6 +161,7 @@ static void assert_same_gets(struct kv *kv, const struct model *m, struct prng *
         const bool has = model_has(m, keys[i], &position);
         const struct bytes want = has ? value_of(m->rows[position].seed, text) : BYTES_NONE;
         assert_int_equal(results[i].found, has);
+        assert_false(has && kv_surely_lacks(kv, names[i]));
         assert_true(bytes_equal(results[i].value, want));
         assert_int_equal(kv_get(kv, names[i], &value, NULL), has ? STATUS_OK : STATUS_NOT_FOUND);
         assert_true(bytes_equal(buf_bytes(&value), want));

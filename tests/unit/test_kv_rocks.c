@@ -398,6 +398,45 @@ static enum status open_state(const struct place *place, struct kv **kv, struct 
     return kv_open(place->disk, &options, kv, e);
 }
 
+/* Of every seventh row before end, with a suffix behind its key. */
+static uint32_t surely_lacking(struct kv *kv, const char *suffix, int end)
+{
+    uint32_t count = 0;
+    for (int i = 0; i < end; i += 7) {
+        char key[24];
+        const int size = snprintf(key, sizeof(key), "row %09d%s", i, suffix);
+        count += kv_surely_lacks(kv, bytes_of(key, (size_t)size));
+    }
+    return count;
+}
+
+/* Neither its block, nor the part of the index, nor an open file is in memory. */
+static void no_row_is_said_to_lack_that_only_the_disk_has(void **state)
+{
+    (void)state;
+    enum { FILES = 40, ROWS = 14000, ALL = FILES * ROWS };
+    struct place place;
+    struct kv *kv;
+    struct buf value = {0};
+    place_open(&place, PLACE_REAL, 1);
+    MUST(open_state(&place, &kv, error));
+    for (struct many_rows rows = {.count = ROWS}; rows.count <= ALL; rows.count += ROWS)
+        MUST(kv_ingest(kv, &(struct kv_ingest){next_row, &rows, NULL, 0}, error));
+    for (uint32_t open_files = 20; open_files <= 200; open_files += 180) {
+        kv_close(kv);
+        const struct kv_options options = {.path = place_path(&place, "db"),
+                                           .open_files = open_files};
+        MUST(kv_open(place.disk, &options, &kv, error));
+        assert_int_equal(surely_lacking(kv, "", ALL), 0);
+        MUST(kv_get(kv, BYTES("row 000000007"), &value, error));
+        assert_int_equal(surely_lacking(kv, "", ALL), 0);
+        assert_in_range(surely_lacking(kv, "x", ROWS), ROWS / 7 * 99 / 100, ROWS / 7);
+    }
+    buf_clear(&value);
+    kv_close(kv);
+    place_close(&place);
+}
+
 static void a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered(void **state)
 {
     (void)state;
@@ -421,6 +460,7 @@ static void a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered(void 
     struct buf value = {0};
     struct error e;
     assert_int_equal(kv_get(kv, BYTES("row 000000000"), &value, &e), STATUS_CORRUPT);
+    assert_false(kv_surely_lacks(kv, BYTES("row 000000000")));
     assert_true(strlen(e.text) > 0);
     struct kv_iterator *i = kv_iterate(kv, KV_RANGE_ALL);
     assert_false(kv_iterator_first(i));
@@ -889,6 +929,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(an_acknowledged_record_that_is_cut_off_is_damage),
         cmocka_unit_test(a_flipped_byte_anywhere_in_the_wal_is_damage),
         cmocka_unit_test(a_lost_file_is_damage),
+        cmocka_unit_test(no_row_is_said_to_lack_that_only_the_disk_has),
         cmocka_unit_test(a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered),
         cmocka_unit_test(an_ingested_file_is_in_the_page_cache),
         cmocka_unit_test(dead_files_of_the_state_go_with_the_next_ingest),
