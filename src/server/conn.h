@@ -202,7 +202,8 @@ void conn_check_output(struct conn *c); /* it may be closed for what it does not
  * now instead of at the end of the turn. Closes nothing. */
 void conn_answer(struct conn *c);
 /* A reply has added so many bytes to out. With each 64 KiB what the socket takes is sent now, so
- * that the replies of a turn do not pile up in memory. Closes nothing. */
+ * that the replies of a turn do not pile up in memory. Not under a limit that the operator has set:
+ * that holds for all replies of a turn together, as in Redis. Closes nothing. */
 void conn_send_early(struct conn *c, size_t added);
 
 /* --- conn_socket.c ---------------------------------------------------------------------------- */

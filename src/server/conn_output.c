@@ -2,7 +2,7 @@
  *
  *     reply made -> outgoing -> the end of the turn: sent, in the order in which they were made
  *                        \--> conn_answer(): at once, so that the client works meanwhile
- *                        \--> conn_send_early(): a large one, while it is in the processor's cache */
+ *                        \--> conn_send_early(): large ones, so that they do not pile up */
 
 #include "server/conn.h"
 
@@ -132,7 +132,8 @@ void conn_answer(struct conn *c)
 void conn_send_early(struct conn *c, size_t added)
 {
     const size_t size = c->out.size, before = size - MIN(added, size);
-    if (size / EARLY_BYTES > before / EARLY_BYTES && may_send_early(c))
+    if (size / EARLY_BYTES > before / EARLY_BYTES && may_send_early(c) &&
+        conn_output_max(c) >= OUTLET_BYTES_HARD)
         write_output(c); /* a failure shows again at the end of the turn */
 }
 

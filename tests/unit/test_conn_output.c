@@ -51,14 +51,31 @@ static void a_pipeline_is_answered_by_one_send(void **state)
     assert_string_equal(sent(w->client), "+OK\r\n+OK\r\n");
 }
 
+#define SIZE 40000
+
+static const char *large_reply(void)
+{
+    static char reply[SIZE + 1];
+    memset(reply, '+', SIZE - 2);
+    memcpy(reply + SIZE - 2, "\r\n", 3);
+    return reply;
+}
+
+static void a_hard_limit_holds_for_the_replies_of_a_turn_together(void **state)
+{
+    struct world *w = *state;
+    w->server->config.output_limits[CLIENT_NORMAL].hard_bytes = 100000;
+    ask(w, w->client, "GET a\r\nGET b\r\nGET c\r\n");
+    fake_answer(w->server, 0, large_reply());
+    fake_answer(w->server, 1, large_reply());
+    assert_int_equal(w->conn->bytes_out, 0);
+}
+
 /* Else they pile up in a buffer that is copied as it grows, and gets new pages for each turn. */
 static void large_replies_of_a_pipeline_leave_as_they_are_made(void **state)
 {
-    enum { SIZE = 40000 };
-    static char reply[SIZE + 1];
     struct world *w = *state;
-    memset(reply, '+', SIZE - 2);
-    memcpy(reply + SIZE - 2, "\r\n", 3);
+    const char *const reply = large_reply();
     ask(w, w->client, "GET a\r\nGET b\r\nGET c\r\nGET d\r\n");
     fake_answer(w->server, 0, reply);
     assert_int_equal(w->conn->bytes_out, 0);
@@ -208,6 +225,7 @@ int main(void)
         TEST(a_write_is_answered_before_the_others_are),
         TEST(a_pipeline_is_answered_by_one_send),
         TEST(large_replies_of_a_pipeline_leave_as_they_are_made),
+        TEST(a_hard_limit_holds_for_the_replies_of_a_turn_together),
         TEST(each_monitor_gets_a_line_once_until_it_leaves),
         TEST(a_push_that_a_reply_causes_follows_earlier_ones),
         TEST(no_push_gets_into_a_reply_while_another_client_is_answered),
