@@ -26,7 +26,7 @@ struct rehearsal {
     uint8_t hash_key[SIPHASH_KEY_SIZE];
     uint64_t seed, store_version, now_ms, long_rows;
     uint64_t long_work; /* by which it has ended early (long_read_work_of()); 0: it has not */
-    struct buf rows; /* cache_record() */
+    struct buf rows;    /* cache_record() */
     struct slot_keys slot;
     uint32_t tag;
     uint32_t db, level, arg_count;
