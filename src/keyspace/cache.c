@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/encode.h"
+#include "keyspace/meta.h"
 
 #define CLEAN_PER_TURN 64   /* rows, and 1/1024 of the cut: 30 us for a million */
 #define EVICT_PER_TURN 512  /* buckets looked at, */
@@ -92,6 +93,7 @@ static void forget_all(struct cache *c)
     c->cut = NULL;
     gaps_clear(&c->gaps);
     cache_free_windows(c);
+    runs_clear(&c->runs);
     c->bytes = c->dirty_bytes = c->frozen_bytes = 0;
     c->hand = 0;
     c->fresh_version = UINT64_MAX;
@@ -141,6 +143,11 @@ static bool is_fresh_item(const struct cache *c, struct bytes key)
            get_be64(bytes_data(key) + 1) >= c->fresh_version;
 }
 
+static bool is_item(struct bytes key)
+{
+    return key.size > ITEM_KEY_SUBKEY && bytes_data(key)[0] == 'I';
+}
+
 void cache_read_failed(const struct error *e)
 {
     if (e->status == STATUS_CORRUPT)
@@ -180,13 +187,22 @@ bool cache_read_store(struct cache *c, struct bytes key, uint32_t hash)
     if (!cache_store_may_have(c, hash) || is_fresh_item(c, key))
         return false;
     struct error e;
+    uint64_t steps = 0;
     c->misses++;
-    const enum status status = kv_get(c->kv, key, &c->loaded, &e);
+    const enum status status = is_item(key)
+                                   ? runs_get(&c->runs, c->kv, key, &c->loaded, &steps, &e)
+                                   : kv_get(c->kv, key, &c->loaded, &e);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND)
         cache_read_failed(&e);
-    c->store_work +=
-        status == STATUS_OK ? CACHE_WORK_LOOKUP + c->loaded.size / CACHE_WORK_BYTES : 1;
+    if (steps == 0)
+        steps = status == STATUS_OK ? CACHE_WORK_LOOKUP : 1;
+    c->store_work += steps + c->loaded.size / CACHE_WORK_BYTES;
     return status == STATUS_OK;
+}
+
+void cache_end_runs(struct cache *c)
+{
+    runs_end(&c->runs);
 }
 
 static void record(struct cache *c, struct bytes key, struct bytes value)
@@ -645,6 +661,7 @@ void cache_turn(struct cache *c)
     give_buckets_back(c);
     cache_trim_windows(c);
     cache_look_at_cut(c);
+    runs_end(&c->runs);
     buf_recycle(&c->loaded);
 }
 

@@ -443,6 +443,8 @@ void object_close(struct object *o)
     buf_clear(&o->text);
     buf_clear(&o->patch);
     o->type = TYPE_NONE;
+    if (o->keyspace != NULL)
+        cache_end_runs(o->keyspace->cache);
 }
 
 void object_set_deadline(struct object *o, uint64_t deadline_ms)
