@@ -36,15 +36,6 @@ bool kv_surely_lacks(struct kv *kv, struct bytes key)
     return kv->ops->surely_lacks(kv, key);
 }
 
-enum status kv_get_many(struct kv *kv, struct kv_keys keys, struct kv_result *results,
-                        struct buf *memory, struct error *e)
-{
-    buf_reset(memory);
-    if (keys.count == 0)
-        return STATUS_OK;
-    return kv->ops->get_many(kv, keys, results, memory, e);
-}
-
 /* RocksDB takes neither an open end nor one before the beginning. */
 static void check_range(struct bytes from, struct bytes to)
 {

@@ -66,19 +66,6 @@ enum status kv_get(struct kv *kv, struct bytes key, struct buf *value, struct er
  * false says nothing. Not of a snapshot. */
 bool kv_surely_lacks(struct kv *kv, struct bytes key);
 
-/* Many at once; results[i] answers keys[i], with bytes in *memory, whose old content goes. All are
- * read as of one moment. STATUS_OK, whether they are found or not. */
-struct kv_result {
-    bool found;
-    struct bytes value;
-};
-struct kv_keys {
-    const struct bytes *keys;
-    size_t count;
-};
-enum status kv_get_many(struct kv *kv, struct kv_keys keys, struct kv_result *results,
-                        struct buf *memory, struct error *e) MUST_CHECK;
-
 /* Walks the rows of a range as they are when it is made, later changes unseen. Starts outside: move
  * it first. Moves return false behind the last (before the first) row, and after an error:
  * kv_iterator_status() tells which. Key and value are borrowed until the next move. range's bytes

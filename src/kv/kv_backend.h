@@ -14,8 +14,6 @@ struct kv_ops {
     struct kv *(*snapshot)(struct kv *kv, bool is_brief);
     enum status (*get)(struct kv *kv, struct bytes key, struct buf *value, struct error *e);
     bool (*surely_lacks)(struct kv *kv, struct bytes key);
-    enum status (*get_many)(struct kv *kv, struct kv_keys keys, struct kv_result *results,
-                            struct buf *memory, struct error *e);
     enum status (*write)(struct kv *kv, const struct kv_change *changes, size_t count,
                          struct error *e);
     enum status (*drop_range)(struct kv *kv, struct kv_range range, uint64_t room,

@@ -205,28 +205,6 @@ static bool mem_surely_lacks(struct kv *kv, struct bytes key)
     return status == STATUS_NOT_FOUND;
 }
 
-static enum status mem_get_many(struct kv *kv, struct kv_keys keys, struct kv_result *results,
-                                struct buf *memory, struct error *e)
-{
-    struct kv_mem *k = kv_mem_of(kv);
-    bool done;
-    const enum status status = kv_operation(k, MEM_READS, &done, e);
-    if (!done)
-        return status;
-    for (size_t i = 0; i < keys.count; i++) {
-        const struct tree *row = tree_find(k->root, keys.keys[i]);
-        results[i].found = row != NULL;
-        results[i].value = row == NULL ? BYTES_NONE : tree_value(row);
-        buf_append_bytes(memory, results[i].value);
-    }
-    const uint8_t *next = buf_data(memory); /* only now: the buffer may have moved while it grew */
-    for (size_t i = 0; i < keys.count; i++) {
-        results[i].value.data = next;
-        next += results[i].value.size;
-    }
-    return STATUS_OK;
-}
-
 static struct tree *with_change(struct tree *root, const struct kv_change *change)
 {
     switch (change->kind) {
@@ -483,7 +461,6 @@ static const struct kv_ops mem_kv_ops = {
     .snapshot = mem_snapshot,
     .get = mem_get,
     .surely_lacks = mem_surely_lacks,
-    .get_many = mem_get_many,
     .write = mem_write_batch,
     .drop_range = mem_drop_range,
     .give_back = mem_give_back,

@@ -96,8 +96,6 @@ static void rocks_free(struct kv_rocks *k)
     wal_fill_clear(&k->fill);
     rocks_starts_clear(&k->starts);
     pthread_rwlock_destroy(&k->brief_snapshots);
-    if (k->family != NULL)
-        rocksdb_column_family_handle_destroy(k->family);
     if (k->db != NULL)
         rocksdb_close(k->db);
     rocksdb_writebatch_destroy(k->batch);
@@ -204,19 +202,14 @@ static enum status look_for_room(struct disk *d, struct kv_rocks *k, uint64_t ho
 
 static enum status open_database(struct kv_rocks *k, struct error *e)
 {
-    const char *const names[] = {"default"};
-    const rocksdb_options_t *const options[] = {k->options};
     char *text = NULL;
     if (k->read_only)
-        k->db = rocksdb_open_for_read_only_column_families(k->options, k->path, 1, names, options,
-                                                           &k->family, 0, &text);
+        k->db = rocksdb_open_for_read_only(k->options, k->path, 0, &text);
     else
-        k->db = rocksdb_open_column_families(k->options, k->path, 1, names, options, &k->family,
-                                             &text);
+        k->db = rocksdb_open(k->options, k->path, &text);
     if (text == NULL)
         return STATUS_OK;
     k->db = NULL;
-    k->family = NULL;
     /* There is a database, so a file that cannot be found is one that was lost. */
     const bool lost = strstr(text, "No such file") != NULL;
     const enum status status = rocks_failed(k->path, text, e);
@@ -327,43 +320,6 @@ static bool rocks_surely_lacks(struct kv *kv, struct bytes key)
 static struct kv_iterator *rocks_iterate(struct kv *kv, struct kv_range range, enum kv_walk how)
 {
     return rocks_iterate_at(rocks_of(kv), NULL, range, how);
-}
-
-static enum status rocks_get_many(struct kv *kv, struct kv_keys keys, struct kv_result *results,
-                                  struct buf *memory, struct error *e)
-{
-    struct kv_rocks *k = rocks_of(kv);
-    const char **data = xmalloc(keys.count * sizeof(*data));
-    size_t *sizes = xmalloc(keys.count * sizeof(*sizes));
-    rocksdb_pinnableslice_t **slices = xcalloc(keys.count, sizeof(*slices));
-    char **texts = xcalloc(keys.count, sizeof(*texts));
-    for (size_t i = 0; i < keys.count; i++) {
-        data[i] = rocks_chars(keys.keys[i]);
-        sizes[i] = keys.keys[i].size;
-    }
-    rocksdb_batched_multi_get_cf(k->db, k->read_options, k->family, keys.count, data, sizes,
-                                 slices, texts, false);
-    enum status status = STATUS_OK;
-    for (size_t i = 0; i < keys.count; i++) {
-        results[i] = (struct kv_result){.found = slices[i] != NULL};
-        if (slices[i] != NULL) {
-            const char *value = rocksdb_pinnableslice_value(slices[i], &results[i].value.size);
-            buf_append(memory, value, results[i].value.size);
-            rocksdb_pinnableslice_destroy(slices[i]);
-        }
-        if (texts[i] != NULL)
-            status = rocks_read_failed(k, texts[i], e);
-    }
-    const uint8_t *next = buf_data(memory); /* only now: the buffer may have moved while it grew */
-    for (size_t i = 0; i < keys.count; i++) {
-        results[i].value.data = next;
-        next += results[i].value.size;
-    }
-    free(data);
-    free(sizes);
-    free(slices);
-    free(texts);
-    return status;
 }
 
 /* ---- writing a database with WAL ---- */
@@ -633,7 +589,6 @@ static const struct kv_ops rocks_ops = {
     .snapshot = rocks_snapshot,
     .get = rocks_get,
     .surely_lacks = rocks_surely_lacks,
-    .get_many = rocks_get_many,
     .write = rocks_write,
     .drop_range = rocks_drop_range,
     .check_files = rocks_check_files,

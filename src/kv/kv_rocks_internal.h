@@ -25,7 +25,6 @@ struct kv_rocks {
     bool is_tight; /* compactions are kept small, for lack of disk space */
     size_t write_buffer_bytes;
     rocksdb_t *db;
-    rocksdb_column_family_handle_t *family;
     rocksdb_options_t *options;
     rocksdb_cache_t *cache;
     rocksdb_readoptions_t *read_options, *memory_options;

@@ -146,27 +146,18 @@ static void assert_same_seeks(struct kv *kv, const struct model *m, struct prng 
 
 static void assert_same_gets(struct kv *kv, const struct model *m, struct prng *p)
 {
-    enum { KEYS = 100 };
-    char keys[KEYS][KEY_MAX], text[128];
-    struct bytes names[KEYS];
-    struct kv_result results[KEYS];
-    struct buf memory = {0}, value = {0};
-    for (size_t i = 0; i < KEYS; i++) {
-        random_key(p, keys[i]);
-        names[i] = bytes_from_string(keys[i]);
-    }
-    MUST(kv_get_many(kv, (struct kv_keys){names, KEYS}, results, &memory, error));
-    for (size_t i = 0; i < KEYS; i++) {
+    char key[KEY_MAX], text[128];
+    struct buf value = {0};
+    for (size_t i = 0; i < 100; i++) {
         size_t position;
-        const bool has = model_has(m, keys[i], &position);
+        random_key(p, key);
+        const struct bytes name = bytes_from_string(key);
+        const bool has = model_has(m, key, &position);
         const struct bytes want = has ? value_of(m->rows[position].seed, text) : BYTES_NONE;
-        assert_int_equal(results[i].found, has);
-        assert_false(has && kv_surely_lacks(kv, names[i]));
-        assert_true(bytes_equal(results[i].value, want));
-        assert_int_equal(kv_get(kv, names[i], &value, NULL), has ? STATUS_OK : STATUS_NOT_FOUND);
+        assert_false(has && kv_surely_lacks(kv, name));
+        assert_int_equal(kv_get(kv, name, &value, NULL), has ? STATUS_OK : STATUS_NOT_FOUND);
         assert_true(bytes_equal(buf_bytes(&value), want));
     }
-    buf_clear(&memory);
     buf_clear(&value);
 }
 

@@ -466,10 +466,6 @@ static void a_flipped_byte_in_a_table_is_noticed_by_reading_and_remembered(void 
     assert_false(kv_iterator_first(i));
     assert_int_equal(kv_iterator_status(i, &e), STATUS_CORRUPT);
     kv_iterator_free(i);
-    const struct bytes key = BYTES("row 000000000");
-    struct kv_result result;
-    assert_int_equal(kv_get_many(kv, (struct kv_keys){&key, 1}, &result, &value, &e),
-                     STATUS_CORRUPT);
     buf_clear(&value);
     kv_close(kv);
     assert_int_equal(open_state(&place, &kv, &e), STATUS_CORRUPT);
