@@ -3,7 +3,8 @@
  * Random ones are drawn in two ways. A seek to a random place costs as much as some 32 steps of a
  * walk; so where many are wanted, or the object is small, one walk takes each element with the
  * chance (still wanted) / (still ahead), which is even and needs no memory (Knuth's algorithm S).
- * Few out of many are drawn by seeks, and those already given are remembered. */
+ * Few out of many are drawn by seeks, and those already given are remembered. From 32 on, each seek
+ * gives several. */
 
 #include "command/elements.h"
 
@@ -15,6 +16,7 @@
 
 #define SEEK_COST 32          /* steps of a walk */
 #define WALKED_MAX 1024       /* elements; up to here an object is always walked */
+#define SAMPLED_MIN 32        /* elements: fewer would all come from one or two places */
 #define LISTED_BYTES (1 << 20) /* of an object that is read into memory to draw from it again */
 #define DRAW_AGAIN_MAX 1000000 /* Redis has no limit: it would reply until memory is full */
 
@@ -88,6 +90,25 @@ static void draw_by_seeks(struct exec *x, struct object *o, uint8_t space, uint6
     }
 }
 
+static void draw_by_samples(struct exec *x, struct object *o, uint8_t space, uint64_t count,
+                            give_element *give)
+{
+    struct distinct given;
+    distinct_init(&given, x);
+    while (count > 0 && !room_is_over(x)) {
+        struct object_sample sample;
+        struct bytes subkey, value;
+        object_sample_begin(o, space, x->chance, &sample);
+        while (count > 0 && object_sample_next(&sample, &subkey, &value)) {
+            if (!distinct_add(&given, &subkey))
+                continue;
+            give(x, o, subkey, value);
+            count--;
+        }
+        object_sample_end(&sample);
+    }
+}
+
 uint64_t elements_draw(struct exec *x, struct object *o, uint8_t space, uint64_t count,
                        give_element *give)
 {
@@ -100,6 +121,8 @@ uint64_t elements_draw(struct exec *x, struct object *o, uint8_t space, uint64_t
     }
     if (all <= WALKED_MAX || count > all / SEEK_COST)
         draw_by_walk(x, o, space, count, give);
+    else if (count >= SAMPLED_MIN && x->level >= ELEMENTS_LEVEL_SAMPLES)
+        draw_by_samples(x, o, space, count, give);
     else
         draw_by_seeks(x, o, space, count, give);
     return count;

@@ -21,6 +21,8 @@ uint64_t elements_range(uint64_t count, int64_t first, int64_t last, uint64_t *f
 
 void elements_give_all(struct exec *x, struct object *o, uint8_t space, give_element *give);
 
+#define ELEMENTS_LEVEL_SAMPLES 20 /* feature level from which on one seek may give several */
+
 /* count different elements drawn by chance; all when there are no more. Returns how many. */
 uint64_t elements_draw(struct exec *x, struct object *o, uint8_t space, uint64_t count,
                        give_element *give);

@@ -155,8 +155,7 @@ static void pop_member(struct exec *x, struct object *set, struct bytes member, 
 {
     give_subkey(x, set, member, value);
     patch_add(x, set, "SREM %k %b", member);
-    const bool was_there = object_del(set, SPACE_MEMBER, member);
-    CHECK(was_there);
+    object_del_known(set, SPACE_MEMBER, member, value);
 }
 
 static void pop_one(struct exec *x)

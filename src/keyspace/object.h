@@ -10,6 +10,7 @@
 #ifndef KEYSPACE_OBJECT_H
 #define KEYSPACE_OBJECT_H
 
+#include "base/prng.h"
 #include "keyspace/keyspace.h"
 
 /* As OBJECT ENCODING names them; says nothing of how we store. One byte of the meta row. */
@@ -263,6 +264,18 @@ bool object_cursor_is_paused(const struct object_cursor *cursor);
  * the 64 behind a random hash. Borrowed until the next call. */
 void object_random(struct object *o, uint8_t space, struct prng *chance, struct bytes *subkey,
                    struct bytes *value);
+/* For the price of one such draw, eight on average, perhaps none: some of those in a random stretch
+ * of hashes, each with the same chance. o has more than 512 elements. What was given may be
+ * deleted. */
+struct object_sample {
+    struct object_cursor cursor;
+    struct prng chance;
+    uint64_t from, hashes;
+};
+void object_sample_begin(struct object *o, uint8_t space, struct prng *chance,
+                         struct object_sample *s);
+bool object_sample_next(struct object_sample *s, struct bytes *subkey, struct bytes *value);
+void object_sample_end(struct object_sample *s);
 
 /* A score (no NaN) as a number whose unsigned order is that of scores. -0 is before 0. */
 uint64_t score_to_order(double score);

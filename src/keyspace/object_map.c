@@ -2,12 +2,6 @@
 
 #include "keyspace/object_rows.h"
 
-#include "base/prng.h"
-
-#define COUNTED_MAX 1024 /* elements in rows: up to here a random one is drawn by counting */
-#define RANDOM_AFTER_SEEK 64
-#define HASHES ((uint64_t)1 << 52)
-
 uint64_t object_count(const struct object *o)
 {
     return o->count;
@@ -202,43 +196,6 @@ void object_cursor_close(struct object_cursor *cursor)
         buf_clear(&cursor->image);
     else
         cache_cursor_close(&cursor->rows);
-}
-
-/* Keeps an element in the object's memory. */
-static void keep(struct object *o, struct bytes *subkey, struct bytes *value)
-{
-    buf_reset(&o->text);
-    buf_append_bytes(&o->text, *subkey);
-    buf_append_bytes(&o->text, *value);
-    *subkey = bytes_of(buf_data(&o->text), subkey->size);
-    *value = bytes_of(buf_data(&o->text) + subkey->size, value->size);
-}
-
-void object_random(struct object *o, uint8_t space, struct prng *chance, struct bytes *subkey,
-                   struct bytes *value)
-{
-    CHECK(o->count > 0);
-    CHECK(space_is_hashed(space));
-    const bool counts = object_is_packed(o) || o->count <= COUNTED_MAX;
-    struct object_cursor cursor;
-    if (counts)
-        object_seek(o, &cursor, space, BYTES_NONE, FORWARD);
-    else
-        object_seek_hash(o, &cursor, space, prng_below(chance, HASHES));
-    uint64_t steps = 1 + prng_below(chance, counts ? o->count : RANDOM_AFTER_SEEK);
-    for (int ends = 0; steps > 0;) {
-        steps -= object_leap(&cursor, steps - 1, BYTES_NONE);
-        if (object_next(&cursor, subkey, value)) {
-            steps--;
-            continue;
-        }
-        ends++;
-        CHECK(ends <= RANDOM_AFTER_SEEK); /* as often, if there is one element in rows */
-        object_cursor_close(&cursor); /* behind the last comes the first */
-        object_seek(o, &cursor, space, BYTES_NONE, FORWARD);
-    }
-    keep(o, subkey, value);
-    object_cursor_close(&cursor);
 }
 
 /* IEEE doubles sort as integers once the sign bit is turned, and all bits of negative ones. */

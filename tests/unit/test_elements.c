@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/crc32c.h"
+#include "command/elements.h"
 #include "command_world.h"
 #include "keyspace/cache.h"
 #include "keyspace/keyspace.h"
@@ -173,7 +174,15 @@ static void random_elements_are_drawn_evenly(void **state)
     }
 }
 
-/* By walks and by seeks: as many as wanted, all different, all members; SPOP takes just those. */
+static void samples_are_even(void **state)
+{
+    (void)state;
+    check_even("srandmember k 32", 1025, 1.15);
+    check_even("srandmember k 90", 3000, 1.15);
+    check_even("hrandfield k 150", 5000, 1.15);
+}
+
+/* By walks, seeks and samples: as many as wanted, all different members; SPOP takes those. */
 static void counted_draws_are_different_members(void **state)
 {
     (void)state;
@@ -444,14 +453,13 @@ static void the_union_of_many_sets_is_charged_alike(void **state)
     world_close(&w);
 }
 
-/* A script may write what it draws, so all versions must draw alike. The sums are of ecc2015a. */
-static void draws_are_those_of_earlier_versions(void **state)
+static void check_draws(uint32_t level, uint32_t wanted_sum, uint64_t wanted_touched)
 {
-    (void)state;
     static const int sizes[] = {100, 1000, 5000}, counts[] = {1, 3, 40, 90, 900, -3, -200};
     struct world w;
     uint32_t sum = 0;
     world_open(&w, CACHE_BYTES);
+    w.level = level;
     for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
         add_numbers(&w, "sadd", "s", 0, sizes[i]);
         add_numbers(&w, "hset", "h", 0, sizes[i]);
@@ -463,9 +471,18 @@ static void draws_are_those_of_earlier_versions(void **state)
         }
         sum = crc32c(sum, run(&w, "spop s 7"));
     }
-    assert_int_equal(sum, 2111476799);
-    assert_int_equal(keyspace_touched(w.keyspace), 99945);
+    assert_int_equal(sum, wanted_sum);
+    assert_int_equal(keyspace_touched(w.keyspace), wanted_touched);
     world_close(&w);
+}
+
+/* A script may write what it draws, so all versions must draw alike. The first sums are of
+ * ecc2015a, the others of the build that brought their level. */
+static void draws_are_those_of_earlier_versions(void **state)
+{
+    (void)state;
+    check_draws(ELEMENTS_LEVEL_SAMPLES - 1, 2111476799, 99945);
+    check_draws(ELEMENTS_LEVEL_SAMPLES, 3709310313, 90523);
 }
 
 static void a_pattern_with_a_tag_reads_its_slot_alone(void **state)
@@ -510,6 +527,7 @@ int main(void)
         cmocka_unit_test(sscan_gives_what_stays_once),
         cmocka_unit_test(scans_end_behind_the_last_cursor),
         cmocka_unit_test(random_elements_are_drawn_evenly),
+        cmocka_unit_test(samples_are_even),
         cmocka_unit_test(counted_draws_are_different_members),
         cmocka_unit_test(negative_counts_have_a_limit),
         cmocka_unit_test(smove_of_what_is_there_leaves_the_stamp),
