@@ -137,6 +137,10 @@ struct element_spec {
     bool of_deadlines; /* a read needs those of fields, too; as writes do */
 };
 
+/* Whether a write with these arguments goes over old rows, which may lie all over the disk, and asks
+ * rehearsal_goes_on() before each. It is rehearsed before the log then, on keys of any size. */
+typedef bool command_revisits(const struct bytes *args, uint32_t arg_count);
+
 struct command {
     const char *name;          /* lower case; of a subcommand, its own word */
     command_run *run;          /* NULL: CMD_LOCAL, CMD_NOT_YET, or a container of subcommands */
@@ -158,6 +162,7 @@ struct command {
     bool draws;                /* they depend on its entry's seed: that is done once it is there */
     uint8_t write_walks;       /* a write that no read is like: with so many arguments or more it
                                   is rehearsed itself, if its keys are small. 0: never */
+    command_revisits *revisits;          /* with write_walks; or NULL */
     bool has_patterns;         /* an argument with a '*' makes it read keys that it does not name */
     bool blocks_by_option;     /* CMD_BLOCKING, but it never waits without BLOCK */
     const char *group;         /* "string", "generic", "connection" ... */

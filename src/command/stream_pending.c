@@ -2,6 +2,7 @@
 
 #include "command/long_read.h"
 #include "command/patch.h"
+#include "command/rehearsal.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/stream_probe.h"
@@ -394,7 +395,7 @@ static void claim_range(struct exec *x, struct auto_claim *a)
     a->next = STREAM_ID_MIN;
     const size_t begun = reply_array_begin(x);
     pending_walk(&c->stream->object, c->group, 0, a->start, &cursor);
-    while (pending_next(&cursor, &p)) {
+    while (rehearsal_goes_on(x) && pending_next(&cursor, &p)) {
         if (looks-- == 0 || left == 0) {
             a->next = p.id;
             break;
@@ -449,6 +450,13 @@ static void xautoclaim(struct exec *x)
     object_close(&s.object);
 }
 
+static bool always(const struct bytes *args, uint32_t arg_count)
+{
+    (void)args;
+    (void)arg_count;
+    return true;
+}
+
 const struct command stream_pending_commands[] = {
     {.name = "xack", .run = xack, .arity = -4, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
@@ -458,7 +466,7 @@ const struct command stream_pending_commands[] = {
      .summary = "Marks entries of a group as done."},
     {.name = "xautoclaim", .run = xautoclaim, .arity = -6, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .revisits = always,
      .acl = ACL_STREAM, .group = "stream", .since = "6.2.0", .complexity = "O(1)",
      .makes_much = 1,
      .summary = "Takes over entries that were pending for long.",

@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "command/block.h"
 #include "command/patch.h"
+#include "command/rehearsal.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/stream_probe.h"
@@ -279,7 +280,7 @@ static uint64_t deliver_again(struct exec *x, struct delivery *d, struct stream_
     uint64_t count = 0;
     stream_id_next(&id);
     pending_walk(&d->stream.object, &d->group, d->consumer, id, &cursor);
-    while (may_go_on(d, count) && pending_next(&cursor, &p)) {
+    while (may_go_on(d, count) && rehearsal_goes_on(x) && pending_next(&cursor, &p)) {
         count++;
         if (!group_entry(&d->stream, &d->group, p.id, &value)) {
             reply_array(x, 2);
@@ -521,6 +522,15 @@ static void xread(struct exec *x)
         wait_for_entries(x, &r, ids, look_ms);
 }
 
+/* No id asks for new entries. A name that looks like one only costs the rehearsal. */
+static bool reads_history_alone(const struct bytes *args, uint32_t arg_count)
+{
+    for (uint32_t i = arg_count; i-- > 0;)
+        if (bytes_equal(args[i], BYTES(">")))
+            return false;
+    return true;
+}
+
 const struct command stream_read_commands[] = {
     {.name = "xread", .run = xread, .arity = -4, .flags = CMD_READ | CMD_BLOCKING |
          CMD_MOVABLE_KEYS, .walks = true, .blocks_by_option = true,
@@ -531,7 +541,7 @@ const struct command stream_read_commands[] = {
          CMD_MOVABLE_KEYS, .blocks_by_option = true,
      .keys = {KEY_WORD("STREAMS", 4, -1, 2, KEY_RO | KEY_ACCESS)},
      .probe = stream_probe_delivery,
-     .write_walks = 1,
+     .write_walks = 1, .revisits = reads_history_alone,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(M)",
      .makes_much = 1,
      .summary = "New or pending entries for a consumer of a group; may wait."},

@@ -185,6 +185,13 @@ bool keyspace_write_may_be_cold(struct keyspace *k, uint32_t db, struct bytes na
            items_may_be_cold(k, &meta, true);
 }
 
+bool keyspace_old_rows_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name)
+{
+    struct meta meta;
+    return read_in_rows(k, keyspace_row_key(k, db, name), &meta) && meta.type != TYPE_STRING &&
+           items_may_be_cold(k, &meta, true);
+}
+
 void rows_ask(struct object *o, uint8_t space, struct bytes subkey)
 {
     cache_ask(o->keyspace->cache, rows_key(o, space, subkey));

@@ -12,7 +12,7 @@
  * many keys a good part has to be cold. */
 #define KEYS_LOOKED_AT 16
 #define ARGS_BYTES_MAX ((size_t)16 << 10)
-#define LIKE_WORDS_MAX 4
+#define LIKE_WORDS_MAX 7
 
 uint64_t walks_seed(const struct machine *m, uint32_t rehearsal)
 {
@@ -34,7 +34,7 @@ bool machine_reads_much(struct machine *m, const struct command *command, const 
     if (command->flags & CMD_TRY_READ)
         return !script_is_light(m, script_call_of(command, r), BYTES_NONE);
     return (command->reads_much && !command_reads(command, r->args, r->arg_count)) ||
-           has_pattern(command, r);
+           has_pattern(command, r) || write_revisits(command, r->args, r->arg_count);
 }
 
 bool machine_reads_keys_alone(const struct command *command, const struct request *r)
@@ -126,12 +126,15 @@ static bool is_cold_read(struct machine *m, const struct command *command, const
            (has_pattern(command, r) || may_be_cold(m, r, keys));
 }
 
-static bool is_cold_write(struct machine *m, const struct request *r, const struct key_list *keys)
+static bool is_cold_write(struct machine *m, const struct request *r, const struct key_list *keys,
+                          bool revisits)
 {
-    for (size_t i = 0; i < MIN(keys->count, KEYS_LOOKED_AT); i++)
-        if (keyspace_write_may_be_cold(m->keyspace, r->db, r->args[keys->keys[i].position],
-                                       REHEARSED_KEY_BYTES))
+    for (size_t i = 0; i < MIN(keys->count, KEYS_LOOKED_AT); i++) {
+        const struct bytes name = r->args[keys->keys[i].position];
+        if (revisits ? keyspace_old_rows_may_be_cold(m->keyspace, r->db, name)
+                     : keyspace_write_may_be_cold(m->keyspace, r->db, name, REHEARSED_KEY_BYTES))
             return is_short(r);
+    }
     return false;
 }
 
@@ -158,8 +161,9 @@ static bool of_write(struct machine *m, const struct command *write, struct requ
     if (is_like_read)
         r = read_like(m, &r, write->reads_like);
     const struct command *command = is_like_read ? ahead_keys(m, &r, keys) : write;
+    const bool revisits = is_before_log && write_revisits(write, r.args, r.arg_count);
     const bool is_cold = command != NULL && (is_like_read ? is_cold_read(m, command, &r, keys)
-                                                          : is_cold_write(m, &r, keys));
+                                                          : is_cold_write(m, &r, keys, revisits));
     if (!is_cold || !is_first_rehearsal(m, &r, is_before_log))
         return true;
     struct walk_finder like = *f;

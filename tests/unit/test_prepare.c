@@ -56,7 +56,8 @@ static struct request naming(const char *head, uint32_t count)
 
 static bool waits(struct sw_world *w, const struct request *r)
 {
-    const struct command *command = r->kind == REQ_COMMAND ? command_by_name(r->args[0]) : NULL;
+    const struct command *command =
+        r->kind == REQ_COMMAND ? command_find(r->args, r->arg_count, NULL) : NULL;
     return shard_prepare(w->shard, r, &(struct write_source){.client = CLIENT, .command = command});
 }
 
@@ -164,6 +165,55 @@ static void of_many_rows_the_loop_reads_only_the_first_even_if_none_sleeps(void 
     sw_clear(&w);
 }
 
+/* Of stream x, every tenth entry is pending for consumer c of group g. */
+static void add_stream(struct sw_world *w, int value_bytes)
+{
+    char text[128];
+    write_now(w, "XGROUP CREATE x g 0 MKSTREAM");
+    for (int id = 1; id <= MEMBERS; id++) {
+        snprintf(text, sizeof(text), "EVAL redis.call('xadd','x',%d,'f',string.rep('v',%d)) 0", id,
+                 value_bytes);
+        write_now(w, text);
+        write_now(w, id % 10 == 0 ? "XREADGROUP GROUP g c STREAMS x >" : "XGROUP SETID x g $");
+    }
+}
+
+static uint64_t misses(struct sw_world *w)
+{
+    return cache_misses(keyspace_cache(shard_keyspace(w->shard)));
+}
+
+/* The stream is too large for other writes' rehearsals, and has changed since the last flush. */
+static void a_write_that_revisits_old_entries_waits_for_them_before_the_log(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {"xreadgroup GROUP g c COUNT 50 STREAMS x 0",
+                                        "xautoclaim x g c 0 0 COUNT 50"};
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
+        struct sw_world w;
+        struct sw_request write = {.slot.owner = "x"};
+        lead_with_readers(&w, 8 << 20, FEATURE_LEVEL_MAX);
+        add_stream(&w, (int)(REHEARSED_KEY_BYTES / MEMBERS) + 1);
+        forget_rows(&w);
+        write_now(&w, "XADD x * f v");
+        connect_peer(&w);
+        struct request r = naming("xreadgroup GROUP g c COUNT 5 STREAMS x >", 0);
+        assert_false(waits(&w, &r));
+        r = naming(texts[i], 0);
+        assert_true(waits(&w, &r));
+        assert_in_range(fetched_rows(&w), 1, 4);
+        assert_int_equal(w.prepared_count, 1);
+        assert_int_equal(w.told.size, request_size(&r));
+        const uint64_t before = misses(&w);
+        sw_write(&w, &write, texts[i]);
+        assert_in_range(fetched_rows(&w), 0, 1);
+        assert_non_null(strstr(sw_reply(&write), "*50\r\n"));
+        assert_in_range(misses(&w) - before, 0, 3);
+        sw_request_clear(&write);
+        sw_clear(&w);
+    }
+}
+
 static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **state)
 {
     (void)state;
@@ -179,7 +229,8 @@ static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **
                  {"geosearchstore hot z FROMLONLAT -180 -85 BYRADIUS 100 km", ":600\r\n"},
                  {"copy s hot REPLACE", ":1\r\n"},
                  {"bitop OR hot n0 t", ":100003\r\n"},
-                 {"zdiffstore hot 2 z s", ":0\r\n"}};
+                 {"zdiffstore hot 2 z s", ":0\r\n"},
+                 {"xgroup delconsumer x g c", ":60\r\n"}};
     size_t count = 0;
     for (uint32_t i = 0; command_by_number(i) != NULL; i++)
         count += command_by_number(i)->reads_much;
@@ -188,8 +239,9 @@ static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **
         struct sw_world w;
         begin(&w, FEATURE_LEVEL_MAX);
         write_now(&w, "SETRANGE t 100000 end");
+        add_stream(&w, 1);
         forget_rows(&w);
-        write_now(&w, "EXISTS s z t n0 hot");
+        write_now(&w, "EXISTS s z t x n0 hot");
         connect_peer(&w);
         const struct request r = naming(cases[i].text, 0);
         assert_true(waits(&w, &r));
@@ -492,6 +544,7 @@ int main(void)
         cmocka_unit_test(a_large_command_in_a_transaction_is_prepared),
         cmocka_unit_test(no_write_waits_that_is_small_or_has_its_rows_at_hand),
         cmocka_unit_test(of_many_rows_the_loop_reads_only_the_first_even_if_none_sleeps),
+        cmocka_unit_test(a_write_that_revisits_old_entries_waits_for_them_before_the_log),
         cmocka_unit_test(each_write_that_reads_much_is_rehearsed_before_the_log_alone),
         cmocka_unit_test(a_small_write_waits_alone_where_others_would_wait_for_it),
         cmocka_unit_test(a_small_write_is_rehearsed_once_and_a_draw_with_its_entry),

@@ -285,6 +285,45 @@ static void each_write_that_walks_is_rehearsed_and_changes_nothing_by_that(void 
 }
 
 /* Between the choice and the run the key may become any other, in the store too. */
+static bool counts_down(void *rows)
+{
+    return --*(uint32_t *)rows > 0;
+}
+
+/* It is told to end when it asks for the most'th time. Returns the rows that it has brought. */
+static uint64_t rehearse_write_alone(struct sw_world *w, const struct request *r, uint32_t most)
+{
+    struct keyspace *k = shard_keyspace(w->shard);
+    keyspace_read_begin(k, keyspace_now(k) + 1000);
+    const struct exec x = {.keyspace = k,
+                           .settings = machine_settings(shard_machine(w->shard)),
+                           .command = command_by_name(r->args[0]),
+                           .args = r->args,
+                           .arg_count = r->arg_count,
+                           .level = FEATURE_LEVEL_MAX};
+    struct rehearsal *rehearsal = rehearsal_new(&x, 1, 0);
+    keyspace_read_end(k);
+    rehearsal_run(rehearsal, state_store_kv(w->options.store), counts_down, &most);
+    const uint64_t rows = rehearsal_hand_over(rehearsal, k);
+    rehearsal_free(rehearsal);
+    return rows;
+}
+
+static void a_write_that_revisits_ends_when_it_is_wanted_no_more(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {"xreadgroup GROUP g c STREAMS x 0", "xautoclaim x g c 0 0"};
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
+        struct sw_world w;
+        struct bytes args[32];
+        const struct request r = sw_words(texts[i], 0, args);
+        begin_with_group(&w);
+        assert_in_range(rehearse_write_alone(&w, &r, 6), 10, 20);
+        assert_in_range(rehearse_write_alone(&w, &r, UINT32_MAX), 180, 200);
+        sw_clear(&w);
+    }
+}
+
 static void a_rehearsed_write_bears_a_key_of_any_type_or_a_due_one(void **state)
 {
     (void)state;
@@ -302,29 +341,13 @@ static void a_rehearsed_write_bears_a_key_of_any_type_or_a_due_one(void **state)
         for (uint32_t n = 1; n < r.arg_count; n++)
             if (args[n].size == 1 && strchr("lzxa", bytes_data(args[n])[0]) != NULL)
                 args[n] = bytes_from_string(names[i % ARRAY_COUNT(names)]);
-        keyspace_read_begin(k, keyspace_now(k) + 1000);
-        const struct exec x = {.keyspace = k,
-                               .settings = machine_settings(shard_machine(w.shard)),
-                               .command = command_by_name(args[0]),
-                               .args = args,
-                               .arg_count = r.arg_count,
-                               .level = FEATURE_LEVEL_MAX};
-        struct rehearsal *rehearsal = rehearsal_new(&x, i, 0);
-        keyspace_read_end(k);
-        rehearsal_run(rehearsal, state_store_kv(w.options.store), NULL, NULL);
-        rehearsal_hand_over(rehearsal, k);
-        rehearsal_free(rehearsal);
+        rehearse_write_alone(&w, &r, UINT32_MAX);
     }
     assert_int_equal(keyspace_digest(k), digest);
     jobs_of(&w, "zcount z -inf +inf", ":600\r\n");
     jobs_of(&w, "lindex l 0", "$2\r\nv1\r\n");
     jobs_of(&w, "xack x g 5", ":1\r\n");
     sw_clear(&w);
-}
-
-static bool counts_down(void *rows)
-{
-    return --*(uint32_t *)rows > 0;
 }
 
 /* How often its scan asks, if it is told to end at the most'th time. 10 rows are a long read. */
@@ -599,6 +622,7 @@ int main(void)
         cmocka_unit_test(a_walk_waits_alone_and_answers_by_the_state_of_now),
         cmocka_unit_test(each_command_that_walks_is_rehearsed),
         cmocka_unit_test(each_write_that_walks_is_rehearsed_and_changes_nothing_by_that),
+        cmocka_unit_test(a_write_that_revisits_ends_when_it_is_wanted_no_more),
         cmocka_unit_test(a_rehearsed_write_bears_a_key_of_any_type_or_a_due_one),
         cmocka_unit_test(a_scan_reads_the_keys_of_a_long_read_unless_they_are_much_larger),
         cmocka_unit_test(a_write_is_not_rehearsed_on_a_key_that_has_changed_or_is_large),
