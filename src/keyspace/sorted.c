@@ -11,6 +11,8 @@
 
 #define FIRST_CAPACITY 8
 #define WALK_AHEAD 8 /* nodes that the memory brings meanwhile */
+#define TAKE_AHEAD 24 /* the same where there is less to do for each */
+#define INSERT_COST 8 /* in items that a merge moves */
 #define RADIX_MIN 32 /* fewer items are sorted by comparisons */
 #define PART_FIRST 8u /* nodes in the first part of a pile: many sets are small. It has 80 bytes, */
 #define PART_LAST 638u /* and the last ones 5120: sizes that the allocator has */
@@ -148,11 +150,26 @@ static struct sorted_item *take_all(struct sorted *s, size_t *count, size_t key_
     struct sorted_item *items = xmalloc(*count * sizeof(*items));
     for (size_t i = 0; i < *count; i++) {
         items[i].node = pile_take(p);
-        __builtin_prefetch(items[i].node);
+        if (i < TAKE_AHEAD)
+            node_ask(items[i].node);
     }
-    for (size_t i = 0; i < *count; i++)
+    for (size_t i = 0; i < *count; i++) {
+        if (i + TAKE_AHEAD < *count)
+            node_ask(items[i + TAKE_AHEAD].node);
         items[i].head = head_of(key_of(items[i].node, key_offset), s->common);
+    }
     return items;
+}
+
+static void sort_few(struct sorted_item *items, size_t count, size_t key_offset)
+{
+    for (size_t i = 1; i < count; i++) {
+        const struct sorted_item item = items[i];
+        size_t at = i;
+        for (; at > 0 && compare(&item, &items[at - 1], &key_offset) < 0; at--)
+            items[at] = items[at - 1];
+        items[at] = item;
+    }
 }
 
 /* A radix sort by one byte of the heads after the other, the highest first. spare: as large. */
@@ -162,8 +179,12 @@ static void sort_by_heads(struct sorted_item *items, struct sorted_item *spare, 
     uint64_t differ = 0;
     for (size_t i = 1; i < count; i++)
         differ |= items[i].head ^ items[0].head;
-    if (count < RADIX_MIN || differ == 0) {
+    if (differ == 0) {
         qsort_r(items, count, sizeof(*items), compare, &key_offset);
+        return;
+    }
+    if (count < RADIX_MIN) {
+        sort_few(items, count, key_offset);
         return;
     }
     const int shift = MAX(0, 56 - __builtin_clzll(differ));
@@ -301,6 +322,46 @@ static bool add_at_an_end(struct sorted *s, const struct sorted_item *items, siz
     return true;
 }
 
+static void append(struct sorted *s, struct sorted_item item)
+{
+    if (s->chunk_count == 0 || s->chunks[s->chunk_count - 1]->count == SORTED_CHUNK)
+        add_chunk(s, s->chunk_count, SORTED_CHUNK);
+    struct sorted_chunk *last = s->chunks[s->chunk_count - 1];
+    last->items[last->count++] = item;
+}
+
+/* All chunks are made anew. */
+static void merge(struct sorted *s, const struct sorted_item *items, size_t count,
+                  size_t key_offset)
+{
+    struct sorted_chunk **old = s->chunks;
+    const size_t old_count = s->chunk_count;
+    size_t done = 0;
+    s->chunks = NULL;
+    s->chunk_count = s->chunk_capacity = 0;
+    for (size_t i = 0; i < old_count; i++) {
+        for (uint32_t slot = 0; slot < old[i]->count; slot++) {
+            while (done < count && compare(&items[done], &old[i]->items[slot], &key_offset) < 0)
+                append(s, items[done++]);
+            append(s, old[i]->items[slot]);
+        }
+        free(old[i]);
+    }
+    while (done < count)
+        append(s, items[done++]);
+    free(old);
+}
+
+static void add_between(struct sorted *s, const struct sorted_item *items, size_t count,
+                        size_t key_offset)
+{
+    if (count >= SORTED_CHUNK && count * INSERT_COST >= s->chunk_count * SORTED_CHUNK)
+        merge(s, items, count, key_offset);
+    else
+        for (size_t i = 0; i < count; i++)
+            insert(s, items[i], key_offset);
+}
+
 void sorted_keep_up(struct sorted *s, size_t key_offset)
 {
     if (s->pending.capacity == PART_LAST && !s->is_scattered)
@@ -315,8 +376,7 @@ void sorted_settle(struct sorted *s, size_t key_offset)
     struct sorted_item *items = sort(s, &count, key_offset);
     s->changes++;
     if (count < SORTED_CHUNK / 2 || !add_at_an_end(s, items, count, key_offset))
-        for (size_t i = 0; i < count; i++)
-            insert(s, items[i], key_offset);
+        add_between(s, items, count, key_offset);
     free(items);
 }
 

@@ -1,7 +1,7 @@
 /* sorted.h -- a set of nodes in the order of their keys, which costs a pointer until it is walked.
  *
  *     add:   pending [ n n n ] -> [ n n n n ]   a pile, O(1)
- *     walk:  sort the pile, insert each into the chunks:
+ *     walk:  sort the pile, insert each into the chunks, or merge if they are many:
  *
  *            chunks  [ 3 5 8 ] [ 12 13 ] [ 20 27 ]        up to SORTED_CHUNK items each
  *

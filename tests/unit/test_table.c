@@ -1,4 +1,4 @@
-/* test_table.c -- the hash table against a plain array of who is in it, by random operations. */
+/* test_table.c -- hash table and sorted set against a plain array of who is in them. */
 
 #include "test.h"
 
@@ -7,6 +7,7 @@
 
 #include "base/panic.h"
 #include "base/prng.h"
+#include "keyspace/sorted.h"
 #include "keyspace/table.h"
 
 #define ITEMS 60000 /* of so many buckets that some are given back */
@@ -171,12 +172,58 @@ static void an_item_is_replaced_in_its_slot(void **state)
     world_free(w);
 }
 
+static void assert_in_order(const struct world *w, const struct sorted *s)
+{
+    struct bytes before = BYTES_NONE;
+    size_t count = 0;
+    for (struct sorted_position p = {0, 0}; sorted_at(s, p) != NULL; p = sorted_next(s, p)) {
+        const struct item *item = container_of(sorted_at(s, p), struct item, node);
+        const struct sorted_position found =
+            sorted_seek(s, key_of(item), offsetof(struct item, key));
+        assert_true(w->is_there[item - w->items]);
+        assert_true(bytes_compare(before, key_of(item)) < 0);
+        assert_ptr_equal(sorted_at(s, found), &item->node);
+        before = key_of(item);
+        count++;
+    }
+    assert_int_equal(count, w->count);
+}
+
+/* Few are inserted, many merged. Some keys begin with the same eight bytes. */
+static void a_sorted_set_takes_in_piles_of_any_size(void **state)
+{
+    (void)state;
+    static const size_t piles[] = {3, 31, 300, 1, 5000, 255, 256, 700, 20000, 40, 3000, 9000};
+    struct world *w = world_new();
+    struct sorted s = {0};
+    struct prng chance;
+    prng_seed(&chance, 1);
+    for (size_t i = 0; i < 1000; i += 2)
+        w->items[i].node.key_size =
+            (uint32_t)snprintf(w->items[i].key, sizeof(w->items[i].key), "55555555%zu", i);
+    for (size_t i = 0; i < ARRAY_COUNT(piles); i++) {
+        for (const size_t end = w->count + piles[i]; w->count < end;) {
+            const size_t n = prng_below(&chance, ITEMS);
+            if (w->is_there[n])
+                continue;
+            w->is_there[n] = true;
+            w->count++;
+            sorted_add(&s, &w->items[n].node);
+        }
+        sorted_settle(&s, offsetof(struct item, key));
+        assert_in_order(w, &s);
+    }
+    sorted_clear(&s);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(holds_what_was_put_and_not_taken_out),
         cmocka_unit_test(a_walk_down_may_take_out_what_it_comes_to),
         cmocka_unit_test(an_item_is_replaced_in_its_slot),
+        cmocka_unit_test(a_sorted_set_takes_in_piles_of_any_size),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
