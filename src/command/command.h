@@ -137,7 +137,7 @@ struct element_spec {
     bool of_deadlines; /* a read needs those of fields, too; as writes do */
 };
 
-/* Whether a write with these arguments goes over old rows, which may lie all over the disk, and asks
+/* Whether a write with these arguments goes over old rows that may lie all over the disk, and asks
  * rehearsal_goes_on() before each. It is rehearsed before the log then, on keys of any size. */
 typedef bool command_revisits(const struct bytes *args, uint32_t arg_count);
 

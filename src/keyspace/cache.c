@@ -93,7 +93,7 @@ static void forget_all(struct cache *c)
     c->cut = NULL;
     gaps_clear(&c->gaps);
     cache_free_windows(c);
-    runs_clear(&c->runs);
+    streaks_clear(&c->streaks);
     c->bytes = c->dirty_bytes = c->frozen_bytes = 0;
     c->hand = 0;
     c->fresh_version = UINT64_MAX;
@@ -189,9 +189,9 @@ bool cache_read_store(struct cache *c, struct bytes key, uint32_t hash)
     struct error e;
     uint64_t steps = 0;
     c->misses++;
-    const enum status status = is_item(key)
-                                   ? runs_get(&c->runs, c->kv, key, &c->loaded, &steps, &e)
-                                   : kv_get(c->kv, key, &c->loaded, &e);
+    const enum status status =
+        is_item(key) ? streaks_get(&c->streaks, c->kv, key, &c->loaded, &steps, &e)
+                     : kv_get(c->kv, key, &c->loaded, &e);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND)
         cache_read_failed(&e);
     if (steps == 0)
@@ -200,9 +200,9 @@ bool cache_read_store(struct cache *c, struct bytes key, uint32_t hash)
     return status == STATUS_OK;
 }
 
-void cache_end_runs(struct cache *c)
+void cache_end_streaks(struct cache *c)
 {
-    runs_end(&c->runs);
+    streaks_end(&c->streaks);
 }
 
 static void record(struct cache *c, struct bytes key, struct bytes value)
@@ -661,7 +661,7 @@ void cache_turn(struct cache *c)
     give_buckets_back(c);
     cache_trim_windows(c);
     cache_look_at_cut(c);
-    runs_end(&c->runs);
+    streaks_end(&c->streaks);
     buf_recycle(&c->loaded);
 }
 

@@ -59,8 +59,8 @@ bool cache_has_room(const struct cache *c);
 /* As cache_get(), borrowed until the next call on the cache. Without room, a row that comes from
  * the store is not kept. */
 bool cache_glance(struct cache *c, struct bytes key, struct bytes *value);
-/* Look-ups of items may leave walks of the store open (runs.h), until this or cache_turn(). */
-void cache_end_runs(struct cache *c);
+/* Look-ups of items may leave walks of the store open (streaks.h), until this or cache_turn(). */
+void cache_end_streaks(struct cache *c);
 
 /* For several rows that are about to be looked for, so that the memory brings them side by side
  * (table.h): cache_ask() of each, then cache_ask_rows() of what it returned. Hints: they read

@@ -345,7 +345,7 @@ void cache_clean(struct cache *c, struct cache_cut *cut)
     c->frozen_bytes = cut->replaced_bytes;
     c->ingest_epoch = c->epoch++;
     cache_drop_windows(c);
-    runs_end(&c->runs);
+    streaks_end(&c->streaks);
     cache_sweep_gone_rows(c);
     cache_sweep_ranges(c);
 }

@@ -37,8 +37,8 @@
 #include "keyspace/cut_order.h"
 #include "keyspace/gaps.h"
 #include "keyspace/ranges.h"
-#include "keyspace/runs.h"
 #include "keyspace/sorted.h"
+#include "keyspace/streaks.h"
 #include "kv/kv.h"
 
 struct group {
@@ -127,7 +127,7 @@ struct cache {
     struct kv_windows *stale_windows; /* of before, until their last slice is freed */
     size_t windows_earned;            /* bytes of size_bytes that clean rows leave to them */
     uint64_t windows_lap;             /* of the hand, as they know it */
-    struct runs runs;       /* of look-ups in the store since the last ingest */
+    struct streaks streaks; /* of look-ups in the store since the last ingest */
     struct gaps gaps;       /* between rows that can be seen, in any source */
     uint64_t fresh_version; /* items of this version on are not in the store */
     enum { WARM_READING, WARM, WARM_NEVER } warmth; /* WARM: the notes count */

@@ -1,7 +1,7 @@
 noinst_LIBRARIES += libkeyspace.a
 libkeyspace_a_SOURCES = \
 	%D%/access.h %D%/access.c %D%/table.h %D%/table.c %D%/sorted.h %D%/sorted.c \
-	%D%/gaps.h %D%/gaps.c %D%/runs.h %D%/runs.c %D%/ranges.h %D%/ranges.c %D%/cache_range.c %D%/cache_reclaim.c %D%/cache_savepoint.c \
+	%D%/gaps.h %D%/gaps.c %D%/streaks.h %D%/streaks.c %D%/ranges.h %D%/ranges.c %D%/cache_range.c %D%/cache_reclaim.c %D%/cache_savepoint.c \
 	%D%/cache_view.c %D%/view.h %D%/view.c \
 	%D%/cache.h %D%/cache_row.h %D%/cache_rows.h %D%/cache.c %D%/cache_cut.c %D%/cache_cursor.c %D%/cache_image.c \
 	%D%/cache_warm.c %D%/cache_windows.c %D%/cache_sample.c %D%/cut_order.h %D%/cut_order.c \
@@ -14,7 +14,7 @@ libkeyspace_a_SOURCES = \
 	%D%/grave_survey.h %D%/grave_survey.c
 
 KEYSPACE_TESTS = tests/unit/test_access tests/unit/test_table tests/unit/test_cut_order tests/unit/test_gaps tests/unit/test_cache tests/unit/test_reclaim tests/unit/test_deleted_rows tests/unit/test_keyspace tests/unit/test_object tests/unit/test_fences tests/unit/test_front tests/unit/test_key_sizes tests/unit/test_evict \
-	tests/unit/test_graveyard tests/unit/test_join tests/unit/test_runs tests/fuzz/fuzz_object
+	tests/unit/test_graveyard tests/unit/test_join tests/unit/test_streaks tests/fuzz/fuzz_object
 check_PROGRAMS += $(KEYSPACE_TESTS)
 KEYSPACE_LIBS = libkeyspace.a libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
 
@@ -66,9 +66,9 @@ tests_unit_test_join_SOURCES = tests/unit/test_join.c
 tests_unit_test_join_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_join_LDADD = $(KEYSPACE_LIBS)
 
-tests_unit_test_runs_SOURCES = tests/unit/test_runs.c
-tests_unit_test_runs_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
-tests_unit_test_runs_LDADD = $(KEYSPACE_LIBS)
+tests_unit_test_streaks_SOURCES = tests/unit/test_streaks.c
+tests_unit_test_streaks_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_streaks_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_evict_SOURCES = tests/unit/test_evict.c tests/unit/test.h \
 	tests/unit/keyspace_world.h

@@ -444,7 +444,7 @@ void object_close(struct object *o)
     buf_clear(&o->patch);
     o->type = TYPE_NONE;
     if (o->keyspace != NULL)
-        cache_end_runs(o->keyspace->cache);
+        cache_end_streaks(o->keyspace->cache);
 }
 
 void object_set_deadline(struct object *o, uint64_t deadline_ms)

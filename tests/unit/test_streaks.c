@@ -1,23 +1,23 @@
-/* test_runs.c -- runs of look-ups give what single ones do, by a walk where that is cheaper. */
+/* test_streaks.c -- look-ups in a streak give what single ones do, by a walk if that is cheaper. */
 
 #include "test.h"
 
 #include "base/encode.h"
 #include "base/prng.h"
 #include "keyspace/meta.h"
-#include "keyspace/runs.h"
+#include "keyspace/streaks.h"
 #include "keyspace_world.h"
 #include "kv_place.h"
 
 #define ROWS_OF_A_MAP 4000
-#define MAPS (RUNS_MAX + 2)
+#define MAPS (STREAKS_MAX + 2)
 #define LARGE_MAP (MAPS - 1)
 #define LARGE_BYTES 8000
 #define KEY_SIZE (ITEM_KEY_SUBKEY + 4)
 
 static struct place place;
 static struct kv *kv;
-static struct runs runs;
+static struct streaks streaks;
 
 static struct bytes key_of(uint8_t key[static KEY_SIZE], uint32_t map, uint32_t row)
 {
@@ -70,7 +70,7 @@ static void begin(enum place_kind kind)
 
 static void end(void)
 {
-    runs_clear(&runs);
+    streaks_clear(&streaks);
     kv_close(kv);
     place_close(&place);
 }
@@ -82,7 +82,7 @@ static uint64_t get(uint32_t map, uint32_t row)
     struct buf value = {0};
     uint64_t steps;
     const bool is_there = row < ROWS_OF_A_MAP && !is_deleted(row);
-    assert_int_equal(runs_get(&runs, kv, key_of(key, map, row), &value, &steps, NULL),
+    assert_int_equal(streaks_get(&streaks, kv, key_of(key, map, row), &value, &steps, NULL),
                      is_there ? STATUS_OK : STATUS_NOT_FOUND);
     assert_true(bytes_equal(buf_bytes(&value), is_there ? value_of(map, row) : BYTES_NONE));
     buf_clear(&value);
@@ -96,7 +96,7 @@ static uint32_t ask_every(uint32_t first_map, uint32_t maps, uint32_t every)
     for (uint32_t row = 0; row < 3000; row += every)
         for (uint32_t map = first_map; map < first_map + maps; map++, asked++)
             looked_up += get(map, row) == 0;
-    runs_end(&runs);
+    streaks_end(&streaks);
     return looked_up * 100 / asked;
 }
 
@@ -104,7 +104,7 @@ static void close_rows_are_walked_and_others_looked_up(enum place_kind kind)
 {
     begin(kind);
     assert_int_equal(ask_every(0, 1, 1), 0);
-    assert_in_range(ask_every(0, RUNS_MAX, 4), 0, 1);
+    assert_in_range(ask_every(0, STREAKS_MAX, 4), 0, 1);
     assert_int_equal(ask_every(LARGE_MAP, 1, 1), 0);
     assert_in_range(ask_every(0, 1, 20), 90, 100);
     assert_in_range(ask_every(LARGE_MAP, 1, 4), 90, 100);
@@ -142,15 +142,16 @@ static void a_walk_that_fails_is_not_the_end_of_the_map(void **state)
         begin(PLACE_MEM);
         kv_mem_disk_fault(place.mem, KV_MEM_FAIL, operation);
         for (uint32_t row = 6; row < 18; row++)
-            assert_int_not_equal(runs_get(&runs, kv, key_of(key, 0, row), &value, &steps, NULL),
-                                 STATUS_NOT_FOUND);
+            assert_int_not_equal(
+                streaks_get(&streaks, kv, key_of(key, 0, row), &value, &steps, NULL),
+                STATUS_NOT_FOUND);
         kv_mem_disk_fault(place.mem, KV_MEM_FAIL, 0);
         buf_clear(&value);
         end();
     }
 }
 
-static void a_flush_ends_the_runs_of_the_cache(void **state)
+static void a_flush_ends_the_streaks_of_the_cache(void **state)
 {
     (void)state;
     struct world w;
@@ -177,7 +178,7 @@ int main(void)
         ROWS(close_rows_are_walked_and_others_looked_up),
         ROWS(any_order_gives_the_rows_of_the_store),
         cmocka_unit_test(a_walk_that_fails_is_not_the_end_of_the_map),
-        cmocka_unit_test(a_flush_ends_the_runs_of_the_cache),
+        cmocka_unit_test(a_flush_ends_the_streaks_of_the_cache),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
