@@ -92,6 +92,7 @@ static const char *const walks[] = {
     "getrange t 5 9000",
     "substr t 5 9",
     "digest t",
+    "lcs t none",
     "dump t",
     "bitcount t",
     "bitpos t 1",
