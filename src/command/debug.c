@@ -15,6 +15,7 @@
 #include "base/siphash.h"
 #include "command/args.h"
 #include "command/glob.h"
+#include "command/long_read.h"
 #include "command/rdb_parts.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
@@ -140,17 +141,28 @@ static void reply_digest(struct exec *x, const struct digest *d)
     reply_simple(x, text);
 }
 
+static bool is_long_digest(struct exec *x)
+{
+    uint64_t keys = 0;
+    for (uint32_t db = 0; db < keyspace_database_count(x->keyspace); db++)
+        keys += keyspace_size(x->keyspace, db);
+    const uint64_t work = long_read_work_of(keys, keyspace_used_bytes(x->keyspace));
+    return work >= long_read_rows_of_state(x) && long_read_takes_state(x, work);
+}
+
 /* DEBUG DIGEST: of all databases */
 static void debug_digest(struct exec *x)
 {
     struct digest all = {{0}};
+    if (is_long_digest(x))
+        return;
     for (uint32_t db = 0; db < keyspace_database_count(x->keyspace); db++) {
         struct key_cursor cursor;
         struct bytes name;
         uint64_t position;
         enum type type;
         keyspace_walk(x->keyspace, &cursor, db, 0);
-        while (key_cursor_next(&cursor, &name, &position, &type)) {
+        while (long_read_goes_on(x) && key_cursor_next(&cursor, &name, &position, &type)) {
             struct object o;
             if (object_open_walked(&cursor, name, &o)) {
                 const struct digest one = digest_key(&o, db, true);

@@ -24,7 +24,7 @@ READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 
          "GEOSEARCH places FROMLONLAT 10 5 BYRADIUS 5000 km ASC COUNT 9", "GEORADIUS places 10 5 5000 km WITHDIST",
          "ARGETRANGE array 0 50000", "ARSCAN array 0 50000", "AROP array 0 50000 SUM", "ARGREP array - + EXACT 19999",
          "XPENDING stream g IDLE 99999999 - + 1", "SORT list BY key:* DESC LIMIT 0 9 GET # GET key:*",
-         "SORT_RO zset BY nosort GET #", "DIGEST string"]
+         "SORT_RO zset BY nosort GET #", "DIGEST string", "LCS string new IDX", "DEBUG DIGEST"]
 
 
 def worker_ns(node: Node, workers: tuple[str, ...] = ("long", "huge")) -> int:

@@ -339,6 +339,46 @@ static void a_worker_reads_the_old_value_of_a_write(void **state)
     }
 }
 
+static void lcs_reads_long_strings_in_a_worker_and_none_that_it_refuses(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "y"}};
+    begin(&w);
+    write_now(&w, "EXISTS a b k0");
+    const uint64_t work = cache_store_work(w.shard->cache);
+    sw_read(&w, &r[0], "LCS a b");
+    sw_read(&w, &r[1], "LCS a k0 LEN");
+    run_readers(&w);
+    assert_non_null(strstr(sw_reply(&r[0]), "-ERR Insufficient memory"));
+    assert_int_equal(w.shard->long_count, 1);
+    fetch_all(&w);
+    assert_string_equal(sw_reply(&r[1]), ":0\r\n");
+    assert_int_equal(cache_store_work(w.shard->cache), work);
+    end(&w, r, 2);
+}
+
+static void a_worker_digests_the_state_of_its_moment(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot = {.owner = "x", .is_urgent = true}}, {.slot.owner = "y"}};
+    begin(&w);
+    write_now(&w, "LPUSH l new");
+    sw_read(&w, &r[0], "DEBUG DIGEST");
+    sw_read(&w, &r[1], "DEBUG DIGEST");
+    run_readers(&w);
+    assert_true(r[0].done);
+    assert_false(r[1].done);
+    sw_write(&w, NULL, "LPUSH l newer");
+    turns(&w);
+    assert_false(r[1].done);
+    fetch_all(&w);
+    assert_int_equal(strlen(sw_reply(&r[0])), strlen("+\r\n") + 40);
+    assert_true(bytes_equal(buf_bytes(&r[1].reply), buf_bytes(&r[0].reply)));
+    end(&w, r, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -353,6 +393,8 @@ int main(void)
         cmocka_unit_test(reads_that_were_not_rehearsed_do_not_run_in_the_loop),
         cmocka_unit_test(rows_that_windows_have_take_nothing_of_that_part),
         cmocka_unit_test(a_worker_reads_the_old_value_of_a_write),
+        cmocka_unit_test(lcs_reads_long_strings_in_a_worker_and_none_that_it_refuses),
+        cmocka_unit_test(a_worker_digests_the_state_of_its_moment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

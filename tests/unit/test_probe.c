@@ -269,7 +269,6 @@ static void a_long_string_is_not_read_where_its_size_decides(void **state)
         {"delex t IFEQ old", ":0", 0, 0},
         {"delex t IFNE old", ":1", 0, 0},
         {"delifeq t old", ":0", 0, 0},
-        {"lcs t none nonsense", "-ERR syntax error", 0, 0},
     };
     for (size_t i = 0; i < ARRAY_COUNT(examples); i++) {
         struct sw_world w;
