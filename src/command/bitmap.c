@@ -485,7 +485,7 @@ const struct command bitmap_commands[] = {
     {.name = "bitop", .run = bitop, .arity = -4, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(2, KEY_OW | KEY_UPDATE), KEY_RANGE(3, -1, 1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_BITMAP, .group = "bitmap", .since = "2.6.0", .complexity = "O(N)",
-     .makes_much = 1, .reads_like = "mget $3+", .reads_much = true,
+     .makes_much = 1, .reads_like = "mget $3+", .reads_much = command_always,
      .summary = "Combines strings bit by bit."},
     {.name = "bitpos", .run = bitpos, .arity = -3, .flags = CMD_READ, .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},

@@ -96,6 +96,13 @@ static bool is_let_in(const struct exec *x)
     return x->in_exec || (x->block != NULL && x->block->ready != NULL);
 }
 
+bool command_always(const struct bytes *args, uint32_t arg_count)
+{
+    (void)args;
+    (void)arg_count;
+    return true;
+}
+
 bool command_is_effect(const struct exec *x)
 {
     return x->command->run != NULL && (x->in_exec || x->in_script) &&

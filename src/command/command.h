@@ -137,9 +137,9 @@ struct element_spec {
     bool of_deadlines; /* a read needs those of fields, too; as writes do */
 };
 
-/* Whether a write with these arguments goes over old rows that may lie all over the disk, and asks
- * rehearsal_goes_on() before each. It is rehearsed before the log then, on keys of any size. */
-typedef bool command_revisits(const struct bytes *args, uint32_t arg_count);
+/* Only the number of arguments has been checked. */
+typedef bool command_condition(const struct bytes *args, uint32_t arg_count);
+command_condition command_always;
 
 struct command {
     const char *name;          /* lower case; of a subcommand, its own word */
@@ -158,11 +158,12 @@ struct command {
                                   (rehearsal.h) as a read: no host, memory within its room */
     const char *reads_like;    /* a write that reads such rows: what is rehearsed in its stead, with
                                   $1 to $9 for its arguments, $2+ for all from one on. NULL: none */
-    bool reads_much;           /* they may be many: that is done before it goes into the log */
     bool draws;                /* they depend on its entry's seed: that is done once it is there */
     uint8_t write_walks;       /* a write that no read is like: with so many arguments or more it
                                   is rehearsed itself, if its keys are small. 0: never */
-    command_revisits *revisits;          /* with write_walks; or NULL */
+    command_condition *reads_much; /* its rows may be many, or all over the disk: it is rehearsed
+                                  before the log. With reads_like only then; with write_walks on
+                                  keys of any size, so it asks rehearsal_goes_on(). NULL: never */
     bool has_patterns;         /* an argument with a '*' makes it read keys that it does not name */
     bool blocks_by_option;     /* CMD_BLOCKING, but it never waits without BLOCK */
     const char *group;         /* "string", "generic", "connection" ... */

@@ -105,7 +105,7 @@ static void run_on(struct rehearsal *r, struct keyspace *keyspace)
         r->command->run(&x);
         if (!x.is_taken && room_is_over(&x))
             r->long_work = long_read_work_of(0, x.made);
-    } else if (write_revisits(r->command, r->args, r->arg_count) || has_small_keys(&x)) {
+    } else if (reads_much(r->command, r->args, r->arg_count) || has_small_keys(&x)) {
         view_stored_write(keyspace, r->now_ms);
         r->command->run(&x);
     }

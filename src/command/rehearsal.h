@@ -12,12 +12,12 @@
 
 #include "command/command.h"
 
-/* Of each key of a write, unless it revisits: nothing else bounds its work and its changes. */
+/* Of each key of a write, unless it reads much: nothing else bounds its work and its changes. */
 #define REHEARSED_KEY_BYTES ((uint64_t)4 << 20)
 
-static inline bool write_revisits(const struct command *c, const struct bytes *args, uint32_t count)
+static inline bool reads_much(const struct command *c, const struct bytes *args, uint32_t count)
 {
-    return c->revisits != NULL && c->revisits(args, count);
+    return c->reads_much != NULL && c->reads_much(args, count);
 }
 
 struct kv;
@@ -31,7 +31,7 @@ uint32_t rehearsal_tag(const struct rehearsal *r);
  * (long_read.h), or makes as much as one; one that goes from key to key also by is_wanted. */
 void rehearsal_run(struct rehearsal *r, struct kv *state, bool (*is_wanted)(void *context),
                    void *context);
-/* Before each such key, or row of a write that revisits; true where x is no rehearsal. */
+/* Before each such key, or row of a write that reads much; true where x is no rehearsal. */
 bool rehearsal_goes_on(const struct exec *x);
 /* For long_read.c: the read is a long one, of so much work. Returns x->is_taken, which it sets. */
 bool rehearsal_end_long(struct exec *x, uint64_t work);

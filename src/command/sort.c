@@ -456,7 +456,7 @@ const struct command sort_commands[] = {
      .acl = ACL_SET | ACL_SORTEDSET | ACL_LIST | ACL_DANGEROUS, .group = "generic",
          .since = "1.0.0", .complexity = "O(N+M*log(M))",
      .makes_much = 1, .walks = true, .has_patterns = true,
-     .reads_like = "sort_ro $1+", .reads_much = true,
+     .reads_like = "sort_ro $1+", .reads_much = command_always,
      .summary = "Sorts a list, set or sorted set; may store the result."},
     {.name = "sort_ro", .run = sort_ro, .arity = -2, .flags = CMD_READ | CMD_MOVABLE_KEYS,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS), KEY_UNKNOWN(KEY_RO | KEY_ACCESS, .note = NOTE_SORT_BY)},

@@ -450,13 +450,6 @@ static void xautoclaim(struct exec *x)
     object_close(&s.object);
 }
 
-static bool always(const struct bytes *args, uint32_t arg_count)
-{
-    (void)args;
-    (void)arg_count;
-    return true;
-}
-
 const struct command stream_pending_commands[] = {
     {.name = "xack", .run = xack, .arity = -4, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
@@ -466,7 +459,7 @@ const struct command stream_pending_commands[] = {
      .summary = "Marks entries of a group as done."},
     {.name = "xautoclaim", .run = xautoclaim, .arity = -6, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .write_walks = 1, .revisits = always,
+     .write_walks = 1, .reads_much = command_always,
      .acl = ACL_STREAM, .group = "stream", .since = "6.2.0", .complexity = "O(1)",
      .makes_much = 1,
      .summary = "Takes over entries that were pending for long.",

@@ -19,6 +19,8 @@ bool string_reply_value(struct exec *x, uint32_t n);
 enum value_condition { IF_ALWAYS, IF_EQUAL, IF_NOT_EQUAL, IF_DIGEST, IF_NOT_DIGEST };
 /* Whether argument n is the word of one: IFEQ, IFNE, IFDEQ, IFDNE. */
 bool arg_value_condition(struct exec *x, uint32_t n, enum value_condition *condition);
+/* Whether a write has one that may read a string in several rows. */
+command_condition compares_long_value;
 /* *holds: of string o, with what is compared at argument n. false: that makes no sense, and the
  * error is the reply. */
 bool value_condition_holds(struct exec *x, struct object *o, enum value_condition condition,

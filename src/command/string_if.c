@@ -13,16 +13,31 @@
 
 /* --- conditions ------------------------------------------------------------------------------- */
 
+static const char *const words[] = {
+    [IF_EQUAL] = "ifeq", [IF_NOT_EQUAL] = "ifne", [IF_DIGEST] = "ifdeq", [IF_NOT_DIGEST] = "ifdne"};
+
 bool arg_value_condition(struct exec *x, uint32_t n, enum value_condition *condition)
 {
-    static const char *const words[] = {
-        [IF_EQUAL] = "ifeq", [IF_NOT_EQUAL] = "ifne",
-        [IF_DIGEST] = "ifdeq", [IF_NOT_DIGEST] = "ifdne"};
     for (size_t i = IF_EQUAL; i < ARRAY_COUNT(words); i++)
         if (arg_is_at(x, n, words[i], LEVEL)) {
             *condition = (enum value_condition)i;
             return true;
         }
+    return false;
+}
+
+/* A string is read only where it has the size of the last argument. */
+static bool ends_in_long_value(const struct bytes *args, uint32_t arg_count)
+{
+    return args[arg_count - 1].size > OBJECT_WHOLE_STRING_MAX;
+}
+
+bool compares_long_value(const struct bytes *args, uint32_t arg_count)
+{
+    for (uint32_t n = 2; n + 1 < arg_count; n++)
+        for (size_t i = IF_EQUAL; i < ARRAY_COUNT(words); i++)
+            if (bytes_equal_nocase_string(args[n], words[i]))
+                return i >= IF_DIGEST || ends_in_long_value(args, n + 2);
     return false;
 }
 
@@ -117,10 +132,12 @@ static void delifeq(struct exec *x)
 const struct command string_if_commands[] = {
     {.name = "delex", .run = delex, .arity = -2, .level = LEVEL, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_DELETE | KEY_VARIABLE)},
+     .reads_like = "digest $1", .reads_much = compares_long_value,
      .acl = ACL_STRING, .group = "string", .since = "8.4.0", .complexity = "O(1)",
      .summary = "Deletes a key, if its value is or is not as expected."},
     {.name = "delifeq", .run = delifeq, .arity = 3, .level = LEVEL, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RM | KEY_DELETE)},
+     .reads_like = "digest $1", .reads_much = ends_in_long_value,
      .acl = ACL_STRING, .group = "string", .since = "9.0.0", .complexity = "O(1)",
      .summary = "Deletes a string if it has this value."},
     {.name = "digest", .run = digest, .arity = 2, .level = LEVEL, .flags = CMD_READ | CMD_FAST,

@@ -360,7 +360,7 @@ const struct command zset_combine_commands[] = {
      .summary = "The members of the first sorted set that no other has."},
     {.name = "zdiffstore", .run = zdiffstore, .arity = -4, .flags = CMD_WRITE | CMD_DENY_OOM |
          CMD_MOVABLE_KEYS,
-     .reads_like = "zdiff $2+", .reads_much = true,
+     .reads_like = "zdiff $2+", .reads_much = command_always,
      .keys = {KEY(1, KEY_OW | KEY_UPDATE), KEY_COUNTED(2, KEY_RO | KEY_ACCESS)},
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "6.2.0",
          .complexity = "O(L + (N-K)log(N))",
@@ -378,7 +378,7 @@ const struct command zset_combine_commands[] = {
      .summary = "How many members all sorted sets have in common."},
     {.name = "zinterstore", .run = zinterstore, .arity = -4, .flags = CMD_WRITE | CMD_DENY_OOM |
          CMD_MOVABLE_KEYS,
-     .reads_like = "zinter $2+", .reads_much = true,
+     .reads_like = "zinter $2+", .reads_much = command_always,
      .keys = {KEY(1, KEY_OW | KEY_UPDATE), KEY_COUNTED(2, KEY_RO | KEY_ACCESS)},
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "2.0.0", .complexity = "O(N*K)",
      .makes_much = 1,
@@ -391,7 +391,7 @@ const struct command zset_combine_commands[] = {
     {.name = "zunionstore", .run = zunionstore, .arity = -4, .flags = CMD_WRITE | CMD_DENY_OOM |
          CMD_MOVABLE_KEYS,
      .keys = {KEY(1, KEY_OW | KEY_UPDATE), KEY_COUNTED(2, KEY_RO | KEY_ACCESS)},
-     .reads_like = "zunion $2+", .reads_much = true,
+     .reads_like = "zunion $2+", .reads_much = command_always,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "2.0.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Stores the union of sorted sets."},

@@ -615,7 +615,7 @@ const struct command zset_range_commands[] = {
      .deprecated_since = "6.2.0", .replaced_by = "`ZRANGE` with the `BYSCORE` argument"},
     {.name = "zrangestore", .run = zrangestore, .arity = -5, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_OW | KEY_UPDATE), KEY(2, KEY_RO | KEY_ACCESS)},
-     .reads_like = "zrange $2+", .reads_much = true,
+     .reads_like = "zrange $2+", .reads_much = command_always,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "6.2.0", .complexity = "O(log(N)+M)",
      .makes_much = 1,
      .summary = "Stores a range of members."},

@@ -159,7 +159,7 @@ static inline bool ahead_write_walks(const struct command *command, const struct
 }
 static inline bool ahead_walks(const struct command *command, const struct request *r)
 {
-    return command->walks || (command->reads_like != NULL && !command->reads_much) ||
+    return command->walks || (command->reads_like != NULL && command->reads_much == NULL) ||
            ahead_write_walks(command, r);
 }
 /* machine_tell_missing() of a REQ_COMMAND; the arena stays as it is. Returns ahead_walks(). */

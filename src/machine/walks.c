@@ -33,8 +33,8 @@ bool machine_reads_much(struct machine *m, const struct command *command, const 
         return false;
     if (command->flags & CMD_TRY_READ)
         return !script_is_light(m, script_call_of(command, r), BYTES_NONE);
-    return (command->reads_much && !command_reads(command, r->args, r->arg_count)) ||
-           has_pattern(command, r) || write_revisits(command, r->args, r->arg_count);
+    return has_pattern(command, r) || (reads_much(command, r->args, r->arg_count) &&
+                                       !command_reads(command, r->args, r->arg_count));
 }
 
 bool machine_reads_keys_alone(const struct command *command, const struct request *r)
@@ -127,12 +127,12 @@ static bool is_cold_read(struct machine *m, const struct command *command, const
 }
 
 static bool is_cold_write(struct machine *m, const struct request *r, const struct key_list *keys,
-                          bool revisits)
+                          bool is_any_size)
 {
     for (size_t i = 0; i < MIN(keys->count, KEYS_LOOKED_AT); i++) {
         const struct bytes name = r->args[keys->keys[i].position];
-        if (revisits ? keyspace_old_rows_may_be_cold(m->keyspace, r->db, name)
-                     : keyspace_write_may_be_cold(m->keyspace, r->db, name, REHEARSED_KEY_BYTES))
+        if (is_any_size ? keyspace_old_rows_may_be_cold(m->keyspace, r->db, name)
+                        : keyspace_write_may_be_cold(m->keyspace, r->db, name, REHEARSED_KEY_BYTES))
             return is_short(r);
     }
     return false;
@@ -151,19 +151,27 @@ static bool is_first_rehearsal(struct machine *m, const struct request *r, bool 
     return is_before_log;
 }
 
+static bool is_rehearsed(const struct command *write, const struct request *r, bool is_before_log)
+{
+    if (write->reads_like == NULL)
+        return ahead_write_walks(write, r);
+    if (write->reads_much != NULL)
+        return is_before_log && write->reads_much(r->args, r->arg_count);
+    return !(is_before_log && write->draws);
+}
+
 static bool of_write(struct machine *m, const struct command *write, struct request r,
                      struct key_list *keys, const struct walk_finder *f)
 {
     const bool is_before_log = f->walks->is_before_log, is_like_read = write->reads_like != NULL;
-    if ((is_before_log ? write->draws : write->reads_much) ||
-        !(is_like_read || ahead_write_walks(write, &r)))
+    if (!is_rehearsed(write, &r, is_before_log))
         return true;
+    const bool is_any_size = is_before_log && reads_much(write, r.args, r.arg_count);
     if (is_like_read)
         r = read_like(m, &r, write->reads_like);
     const struct command *command = is_like_read ? ahead_keys(m, &r, keys) : write;
-    const bool revisits = is_before_log && write_revisits(write, r.args, r.arg_count);
     const bool is_cold = command != NULL && (is_like_read ? is_cold_read(m, command, &r, keys)
-                                                          : is_cold_write(m, &r, keys, revisits));
+                                                          : is_cold_write(m, &r, keys, is_any_size));
     if (!is_cold || !is_first_rehearsal(m, &r, is_before_log))
         return true;
     struct walk_finder like = *f;
@@ -182,9 +190,9 @@ static bool of_command(struct machine *m, const struct request *r, const struct 
         return of_script(m, command, r, f);
     if (!command_reads(command, r->args, r->arg_count))
         return of_write(m, command, *r, &keys, f);
-    const bool is_before_log = f->walks->is_before_log, reads_much = has_pattern(command, r);
-    if ((is_before_log && !reads_much) || !is_cold_read(m, command, r, &keys) ||
-        (reads_much && !is_first_rehearsal(m, r, is_before_log)))
+    const bool is_before_log = f->walks->is_before_log, follows_pattern = has_pattern(command, r);
+    if ((is_before_log && !follows_pattern) || !is_cold_read(m, command, r, &keys) ||
+        (follows_pattern && !is_first_rehearsal(m, r, is_before_log)))
         return true;
     return hand_out(m, command, r, f);
 }

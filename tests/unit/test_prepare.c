@@ -214,6 +214,42 @@ static void a_write_that_revisits_old_entries_waits_for_them_before_the_log(void
     }
 }
 
+/* The word "long" stands for what SETRANGE t 100000 end makes. */
+static struct request with_value_of_t(const char *text)
+{
+    static struct bytes args[32];
+    static const char value[100003] = {[100000] = 'e', 'n', 'd'};
+    const struct request r = sw_words(text, 0, args);
+    for (uint32_t i = 0; i < r.arg_count; i++)
+        if (bytes_equal(args[i], BYTES("long")))
+            args[i] = bytes_of(value, sizeof(value));
+    return r;
+}
+
+static void a_condition_waits_only_if_it_may_read_a_long_string(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        bool waits;
+    } cases[] = {{"set t new IFEQ long", true},   {"set t new ifne long EX 5", true},
+                 {"delex t IFNE long", true},     {"set t long", false},
+                 {"set t long IFEQ old", false},  {"set t long EX 5", false},
+                 {"set t IFDEQ", false},          {"delex t", false},
+                 {"delex t IFEQ old", false},     {"delifeq t old", false}};
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct sw_world w;
+        begin(&w, FEATURE_LEVEL_MAX);
+        write_now(&w, "SETRANGE t 100000 end");
+        forget_rows(&w);
+        write_now(&w, "EXISTS t");
+        const struct request r = with_value_of_t(cases[i].text);
+        assert_int_equal(waits(&w, &r), cases[i].waits);
+        assert_int_equal(fetched_rows(&w), cases[i].waits);
+        sw_clear(&w);
+    }
+}
+
 static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **state)
 {
     (void)state;
@@ -230,10 +266,15 @@ static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **
                  {"copy s hot REPLACE", ":1\r\n"},
                  {"bitop OR hot n0 t", ":100003\r\n"},
                  {"zdiffstore hot 2 z s", ":0\r\n"},
+                 {"georadius z -180 -85 100 km STORE hot", ":600\r\n"},
+                 {"georadiusbymember z n0 100 km COUNT 5 STOREDIST hot", ":5\r\n"},
+                 {"set t new EX 5 IFDNE 0123456789abcdef", "+OK\r\n"},
+                 {"delex t IFDEQ 0123456789abcdef", ":0\r\n"},
+                 {"delifeq t long", ":1\r\n"},
                  {"xgroup delconsumer x g c", ":60\r\n"}};
     size_t count = 0;
     for (uint32_t i = 0; command_by_number(i) != NULL; i++)
-        count += command_by_number(i)->reads_much;
+        count += command_by_number(i)->reads_much != NULL && command_by_number(i)->write_walks == 0;
     assert_int_equal(count, ARRAY_COUNT(cases));
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         struct sw_world w;
@@ -242,8 +283,9 @@ static void each_write_that_reads_much_is_rehearsed_before_the_log_alone(void **
         add_stream(&w, 1);
         forget_rows(&w);
         write_now(&w, "EXISTS s z t x n0 hot");
+        write_now(&w, "ZSCORE z n0");
         connect_peer(&w);
-        const struct request r = naming(cases[i].text, 0);
+        const struct request r = with_value_of_t(cases[i].text);
         assert_true(waits(&w, &r));
         assert_int_equal(fetched_rows(&w), 1);
         assert_int_equal(w.prepared_count, 1);
@@ -545,6 +587,7 @@ int main(void)
         cmocka_unit_test(no_write_waits_that_is_small_or_has_its_rows_at_hand),
         cmocka_unit_test(of_many_rows_the_loop_reads_only_the_first_even_if_none_sleeps),
         cmocka_unit_test(a_write_that_revisits_old_entries_waits_for_them_before_the_log),
+        cmocka_unit_test(a_condition_waits_only_if_it_may_read_a_long_string),
         cmocka_unit_test(each_write_that_reads_much_is_rehearsed_before_the_log_alone),
         cmocka_unit_test(a_small_write_waits_alone_where_others_would_wait_for_it),
         cmocka_unit_test(a_small_write_is_rehearsed_once_and_a_draw_with_its_entry),

@@ -192,7 +192,7 @@ static void each_command_that_walks_is_rehearsed(void **state)
     const struct command *command;
     for (uint32_t i = 0; (command = command_by_number(i)) != NULL; i++)
         if ((command->walks || command->reads_like != NULL) && !is_listed(command) &&
-            !command->reads_much) /* test_prepare.c */
+            command->reads_much == NULL) /* test_prepare.c */
             fail_msg("%s is not tried", command->name);
     for (size_t i = 0; i < ARRAY_COUNT(walks); i++) {
         struct sw_world w;
