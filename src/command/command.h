@@ -164,6 +164,7 @@ struct command {
     command_condition *reads_much; /* its rows may be many, or all over the disk: it is rehearsed
                                   before the log. With reads_like only then; with write_walks on
                                   keys of any size, so it asks rehearsal_goes_on(). NULL: never */
+    bool is_mostly_small;      /* with reads_much: most of its keys prove to have few such rows */
     bool has_patterns;         /* an argument with a '*' makes it read keys that it does not name */
     bool blocks_by_option;     /* CMD_BLOCKING, but it never waits without BLOCK */
     const char *group;         /* "string", "generic", "connection" ... */

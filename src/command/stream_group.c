@@ -230,6 +230,7 @@ static const struct command xgroup_subcommands[] = {
     {.name = "delconsumer", .run = xgroup_delete_consumer, .arity = 5, .flags = CMD_WRITE,
      .keys = {KEY(2, KEY_RW | KEY_DELETE)},
      .reads_like = "xpending $2 $3 - + 1000000 $4", .reads_much = command_always,
+     .is_mostly_small = true,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
      .summary = "Deletes a consumer of a group."},
     {.name = "destroy", .run = xgroup_destroy, .arity = 4, .flags = CMD_WRITE,

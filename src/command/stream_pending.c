@@ -459,7 +459,7 @@ const struct command stream_pending_commands[] = {
      .summary = "Marks entries of a group as done."},
     {.name = "xautoclaim", .run = xautoclaim, .arity = -6, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .write_walks = 1, .reads_much = command_always,
+     .write_walks = 1, .reads_much = command_always, .is_mostly_small = true,
      .acl = ACL_STREAM, .group = "stream", .since = "6.2.0", .complexity = "O(1)",
      .makes_much = 1,
      .summary = "Takes over entries that were pending for long.",

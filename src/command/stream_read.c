@@ -541,7 +541,7 @@ const struct command stream_read_commands[] = {
          CMD_MOVABLE_KEYS, .blocks_by_option = true,
      .keys = {KEY_WORD("STREAMS", 4, -1, 2, KEY_RO | KEY_ACCESS)},
      .probe = stream_probe_delivery,
-     .write_walks = 1, .reads_much = reads_history_alone,
+     .write_walks = 1, .reads_much = reads_history_alone, .is_mostly_small = true,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(M)",
      .makes_much = 1,
      .summary = "New or pending entries for a consumer of a group; may wait."},

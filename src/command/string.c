@@ -602,7 +602,7 @@ const struct command string_commands[] = {
     {.name = "set", .run = set, .arity = -3, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_UPDATE | KEY_VARIABLE,
          .note = "RW and ACCESS due to the optional `GET` argument")},
-     .reads_like = "digest $1", .reads_much = compares_long_value,
+     .reads_like = "digest $1", .reads_much = compares_long_value, .is_mostly_small = true,
      .acl = ACL_STRING, .group = "string", .since = "1.0.0", .complexity = "O(1)",
      .summary = "Sets a string, with options for expiry and conditions."},
     {.name = "setex", .run = setex, .arity = 4, .flags = CMD_WRITE | CMD_DENY_OOM,

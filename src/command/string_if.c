@@ -132,7 +132,7 @@ static void delifeq(struct exec *x)
 const struct command string_if_commands[] = {
     {.name = "delex", .run = delex, .arity = -2, .level = LEVEL, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_DELETE | KEY_VARIABLE)},
-     .reads_like = "digest $1", .reads_much = compares_long_value,
+     .reads_like = "digest $1", .reads_much = compares_long_value, .is_mostly_small = true,
      .acl = ACL_STRING, .group = "string", .since = "8.4.0", .complexity = "O(1)",
      .summary = "Deletes a key, if its value is or is not as expected."},
     {.name = "delifeq", .run = delifeq, .arity = 3, .level = LEVEL, .flags = CMD_WRITE | CMD_FAST,

@@ -220,9 +220,26 @@ static void tell_others(struct shard *s, struct preparation *p, const struct req
 
 /* --- in --------------------------------------------------------------------------------------- */
 
-static bool is_large(struct shard *s, const struct request *r, const struct command *command)
+static void note_lack(void *lacks, struct bytes key)
 {
-    return r->arg_count >= FETCH_MANY_ARGS || machine_reads_much(s->machine, command, r) ||
+    (void)key;
+    *(bool *)lacks = true;
+}
+
+/* A pipeline that waited for each key, only to find it small, would read one row at a time. */
+static bool may_read_much(struct shard *s, const struct request *r, const struct write_source *by)
+{
+    bool lacks = false;
+    if (!machine_reads_much(s->machine, by->command, r))
+        return false;
+    if (by->pipelined > 0 && by->command->is_mostly_small)
+        machine_tell_missing(s->machine, r, &(struct missing_rows){note_lack, &lacks});
+    return !lacks;
+}
+
+static bool is_large(struct shard *s, const struct request *r, const struct write_source *by)
+{
+    return r->arg_count >= FETCH_MANY_ARGS || may_read_much(s, r, by) ||
            (r->kind == REQ_EXEC && request_size(r) >= LARGE_EXEC_BYTES);
 }
 
@@ -272,7 +289,7 @@ bool shard_prepare(struct shard *s, const struct request *r, const struct write_
     CHECK(by->client != 0);
     if (!fetch_may_begin(s))
         return false;
-    const bool large = is_large(s, r, by->command);
+    const bool large = is_large(s, r, by);
     const bool may_wait = large || is_in_the_way(s, r, by);
     s->preparations.last_client = by->client;
     if (may_wait && prepare_write(s, r, by->client, large))

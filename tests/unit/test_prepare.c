@@ -302,6 +302,31 @@ static bool waits_for(struct sw_world *w, const char *text, struct write_source 
     return shard_prepare(w->shard, &r, &by);
 }
 
+static void a_pipeline_does_not_wait_to_learn_that_each_key_is_small(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {"set t v IFDEQ 0123456789abcdef",
+                                        "delex t IFDNE 0123456789abcdef",
+                                        "xautoclaim x g c 0 0",
+                                        "xreadgroup GROUP g c STREAMS x 0",
+                                        "xgroup delconsumer x g c"};
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
+        struct sw_world w;
+        begin(&w, FEATURE_LEVEL_MAX);
+        write_now(&w, "SETRANGE t 100000 end");
+        add_stream(&w, 1);
+        forget_rows(&w);
+        const struct request r = naming(texts[i], 0);
+        const struct write_source by = {CLIENT, command_find(r.args, r.arg_count, NULL), 1};
+        assert_false(shard_prepare(w.shard, &r, &by));
+        write_now(&w, "EXISTS t x");
+        write_now(&w, "XGROUP CREATECONSUMER x g c");
+        assert_true(shard_prepare(w.shard, &r, &by));
+        assert_in_range(fetched_rows(&w), 1, 4);
+        sw_clear(&w);
+    }
+}
+
 static void a_small_write_waits_alone_where_others_would_wait_for_it(void **state)
 {
     (void)state;
@@ -589,6 +614,7 @@ int main(void)
         cmocka_unit_test(a_write_that_revisits_old_entries_waits_for_them_before_the_log),
         cmocka_unit_test(a_condition_waits_only_if_it_may_read_a_long_string),
         cmocka_unit_test(each_write_that_reads_much_is_rehearsed_before_the_log_alone),
+        cmocka_unit_test(a_pipeline_does_not_wait_to_learn_that_each_key_is_small),
         cmocka_unit_test(a_small_write_waits_alone_where_others_would_wait_for_it),
         cmocka_unit_test(a_small_write_is_rehearsed_once_and_a_draw_with_its_entry),
         cmocka_unit_test(a_pipeline_goes_on_as_its_rows_come),
