@@ -170,8 +170,9 @@ static bool of_write(struct machine *m, const struct command *write, struct requ
     if (is_like_read)
         r = read_like(m, &r, write->reads_like);
     const struct command *command = is_like_read ? ahead_keys(m, &r, keys) : write;
-    const bool is_cold = command != NULL && (is_like_read ? is_cold_read(m, command, &r, keys)
-                                                          : is_cold_write(m, &r, keys, is_any_size));
+    const bool is_cold =
+        command != NULL && (is_like_read ? is_cold_read(m, command, &r, keys)
+                                         : is_cold_write(m, &r, keys, is_any_size));
     if (!is_cold || !is_first_rehearsal(m, &r, is_before_log))
         return true;
     struct walk_finder like = *f;

@@ -232,11 +232,11 @@ static void a_condition_waits_only_if_it_may_read_a_long_string(void **state)
     static const struct {
         const char *text;
         bool waits;
-    } cases[] = {{"set t new IFEQ long", true},   {"set t new ifne long EX 5", true},
-                 {"delex t IFNE long", true},     {"set t long", false},
-                 {"set t long IFEQ old", false},  {"set t long EX 5", false},
-                 {"set t IFDEQ", false},          {"delex t", false},
-                 {"delex t IFEQ old", false},     {"delifeq t old", false}};
+    } cases[] = {{"set t new IFEQ long", true},  {"set t new ifne long EX 5", true},
+                 {"delex t IFNE long", true},    {"set t long", false},
+                 {"set t long IFEQ old", false}, {"set t long EX 5", false},
+                 {"set t IFDEQ", false},         {"delex t", false},
+                 {"delex t IFEQ old", false},    {"delifeq t old", false}};
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         struct sw_world w;
         begin(&w, FEATURE_LEVEL_MAX);
@@ -305,11 +305,9 @@ static bool waits_for(struct sw_world *w, const char *text, struct write_source 
 static void a_pipeline_does_not_wait_to_learn_that_each_key_is_small(void **state)
 {
     (void)state;
-    static const char *const texts[] = {"set t v IFDEQ 0123456789abcdef",
-                                        "delex t IFDNE 0123456789abcdef",
-                                        "xautoclaim x g c 0 0",
-                                        "xreadgroup GROUP g c STREAMS x 0",
-                                        "xgroup delconsumer x g c"};
+    static const char *const texts[] = {
+        "set t v IFDEQ 0123456789abcdef", "delex t IFDNE 0123456789abcdef", "xautoclaim x g c 0 0",
+        "xreadgroup GROUP g c STREAMS x 0", "xgroup delconsumer x g c"};
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
         struct sw_world w;
         begin(&w, FEATURE_LEVEL_MAX);
