@@ -218,11 +218,12 @@ static void a_write_that_revisits_old_entries_waits_for_them_before_the_log(void
 static struct request with_value_of_t(const char *text)
 {
     static struct bytes args[32];
-    static const char value[100003] = {[100000] = 'e', 'n', 'd'};
+    static char value[100000 + sizeof("end")];
     const struct request r = sw_words(text, 0, args);
+    memcpy(value + 100000, "end", sizeof("end"));
     for (uint32_t i = 0; i < r.arg_count; i++)
         if (bytes_equal(args[i], BYTES("long")))
-            args[i] = bytes_of(value, sizeof(value));
+            args[i] = bytes_of(value, sizeof(value) - 1);
     return r;
 }
 
