@@ -61,8 +61,7 @@ static void read_state(struct node_dir *n)
     n->applied_term = applied.term;
     n->clock_ms = applied.clock_ms;
     n->digest = keyspace_digest(k);
-    for (uint32_t db = 0; db < keyspace_database_count(k); db++)
-        n->keys += keyspace_size(k, db);
+    n->keys = keyspace_key_count(k);
     struct bytes config;
     if (keyspace_system_get(k, BYTES("config"), &config)) {
         buf_append_bytes(&n->applied_config, config);

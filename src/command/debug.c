@@ -143,10 +143,8 @@ static void reply_digest(struct exec *x, const struct digest *d)
 
 static bool is_long_digest(struct exec *x)
 {
-    uint64_t keys = 0;
-    for (uint32_t db = 0; db < keyspace_database_count(x->keyspace); db++)
-        keys += keyspace_size(x->keyspace, db);
-    const uint64_t work = long_read_work_of(keys, keyspace_used_bytes(x->keyspace));
+    const uint64_t work =
+        long_read_work_of(keyspace_key_count(x->keyspace), keyspace_used_bytes(x->keyspace));
     return work >= long_read_rows_of_state(x) && long_read_takes_state(x, work);
 }
 

@@ -321,12 +321,9 @@ static bool load_slots(struct keyspace *k)
 void key_sizes_load(struct keyspace *k)
 {
     struct key_sizes *s = &k->sizes;
-    uint64_t keys = 0;
-    for (uint32_t db = 0; db < keyspace_database_count(k); db++)
-        keys += keyspace_size(k, db);
     key_sizes_clear(k);
     s->has_sizes = true;
-    if (keys == 0 || (load_slots(k) && load_sizes(k)))
+    if (keyspace_key_count(k) == 0 || (load_slots(k) && load_sizes(k)))
         return;
     key_sizes_clear(k);
     s->has_sizes = load_sizes(k);

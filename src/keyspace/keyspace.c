@@ -454,6 +454,14 @@ uint64_t keyspace_size(const struct keyspace *k, uint32_t db)
     return database_at(k, db)->size;
 }
 
+uint64_t keyspace_key_count(const struct keyspace *k)
+{
+    uint64_t keys = 0;
+    for (uint32_t db = 0; db < keyspace_database_count(k); db++)
+        keys += keyspace_size(k, db);
+    return keys;
+}
+
 uint64_t keyspace_timed(const struct keyspace *k, uint32_t db)
 {
     return database_at(k, db)->timed;

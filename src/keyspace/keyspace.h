@@ -150,6 +150,7 @@ uint32_t keyspace_database_number(const struct keyspace *k, uint32_t db);
 uint64_t keyspace_size(const struct keyspace *k, uint32_t db);    /* DBSIZE */
 uint64_t keyspace_expires(const struct keyspace *k, uint32_t db); /* keys with a deadline */
 uint64_t keyspace_timed(const struct keyspace *k, uint32_t db);   /* hashes with such fields */
+uint64_t keyspace_key_count(const struct keyspace *k);            /* of all dbs */
 uint64_t keyspace_used_bytes(const struct keyspace *k);           /* logical bytes of all dbs */
 /* Whether the databases take more than maxmemory bytes (0: no bound). An empty state takes some
  * too, so that a bound of 1 refuses the first key. */

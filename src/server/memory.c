@@ -175,8 +175,7 @@ void server_data_figures(struct server *s, struct memory_figures *memory)
     memory->buried = graveyard_count(k);
     memory->purged = graveyard_purged(k) - s->stats.purged_before;
     memory->dataset = keyspace_used_bytes(k);
-    for (uint32_t db = 0; db < keyspace_database_count(k); db++)
-        memory->keys += keyspace_size(k, db);
+    memory->keys = keyspace_key_count(k);
 }
 
 bool server_database(struct server *s, uint32_t n, struct database_figures *db)
