@@ -477,16 +477,21 @@ static void count_row(void *count, struct bytes key)
     ++*(uint32_t *)count;
 }
 
+uint32_t fetch_count_missing(struct shard *s, const struct request *r)
+{
+    uint32_t count = 0;
+    machine_tell_missing(s->machine, r, &(struct missing_rows){count_row, &count});
+    return count;
+}
+
 uint32_t shard_missing_rows(struct shard *s, const struct command *command,
                             const struct request *request)
 {
-    uint32_t count = 0;
     if (!fetch_may_begin(s))
         return 0;
     if (machine_reads_much(s->machine, command, request))
         return UINT32_MAX;
-    machine_tell_missing(s->machine, request, &(struct missing_rows){count_row, &count});
-    return count;
+    return fetch_count_missing(s, request);
 }
 
 uint32_t fetch_for_expiry(struct shard *s, struct expire_look look)

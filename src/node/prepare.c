@@ -220,21 +220,12 @@ static void tell_others(struct shard *s, struct preparation *p, const struct req
 
 /* --- in --------------------------------------------------------------------------------------- */
 
-static void note_lack(void *lacks, struct bytes key)
-{
-    (void)key;
-    *(bool *)lacks = true;
-}
-
 /* A pipeline that waited for each key, only to find it small, would read one row at a time. */
 static bool may_read_much(struct shard *s, const struct request *r, const struct write_source *by)
 {
-    bool lacks = false;
     if (!machine_reads_much(s->machine, by->command, r))
         return false;
-    if (by->pipelined > 0 && by->command->is_mostly_small)
-        machine_tell_missing(s->machine, r, &(struct missing_rows){note_lack, &lacks});
-    return !lacks;
+    return by->pipelined == 0 || !by->command->is_mostly_small || fetch_count_missing(s, r) == 0;
 }
 
 static bool is_large(struct shard *s, const struct request *r, const struct write_source *by)

@@ -407,6 +407,7 @@ bool fetch_outlasts_replication(const struct shard *s); /* even that of one row 
 uint32_t fetch_for_expiry(struct shard *s, struct expire_look look);
 /* For a write that fetch_for_write() would not look at: whether writes begin to lack rows. */
 void fetch_sample(struct shard *s, const struct request *r);
+uint32_t fetch_count_missing(struct shard *s, const struct request *r); /* fetches none */
 void fetch_free_all(struct shard *s);
 
 static inline uint64_t fetch_entry_rows(const struct shard *s) /* under way */
