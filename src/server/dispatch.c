@@ -677,7 +677,8 @@ static enum dispatch dispatch_follower(struct incoming *in)
         conn_close(c, "a malformed request of the reader of the source");
         return DISPATCH_TAKEN;
     }
-    if (!is_prepared(in, &request))
+    /* A busy script stands in the middle of the machine, which a write asks for its rows. */
+    if (c->server->busy.script != NULL || !is_prepared(in, &request))
         return DISPATCH_LATER;
     in->info = commands_info_of(c->server->commands, command_by_name(BYTES("replconf")));
     struct slot *slot = slot_push(c, in->info);

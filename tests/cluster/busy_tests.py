@@ -2,7 +2,10 @@
 import re
 import time
 
+import shim
 from avow import Client, Cluster, Node, ReplyError, encode, patience
+from follow_tests import BACKLOG, has_all, wait_until
+from import_tests import Source, sources
 
 SOON = ["--busy-reply-threshold", "1"]
 SPIN = "for i = 1, 3e7 do end "
@@ -76,6 +79,36 @@ def a_busy_script_keeps_its_client_s_caching() -> None:
         assert b"cached" in bytes_until(caller, b"PONG")
 
 
+def the_stream_of_a_source_waits_for_a_busy_script() -> None:
+    """To look for the cold rows of its writes would free the commands of the script's transaction."""
+    with Cluster(1, namespaces=False, options=[*SOON, "--cache-size", "4mb"]) as cluster, \
+            Source(sources()[0], *BACKLOG, "--enable-debug-command", "yes") as source:
+        node, disk, keys = cluster.nodes[0], shim.BadDisk(cluster.nodes[0]), iter(range(20000))
+
+        def write() -> None:
+            source.client.call("MSET", *(word for _ in range(20) for word in ("key:%d" % (next(keys) * 47 % 20000), "new")))
+
+        cluster.form()
+        source.client.call("DEBUG", "POPULATE", 20000, "key", 1000)
+        node.call("REPLICAOF", *source.address)
+        wait_until(lambda: node.call("DBSIZE") == 20000, "the cluster does not follow")
+        node.call("SAVE")
+        disk.set(shim.DELAY, shim.READ, "state", 1)
+        caller, other = Client(node.address), Client(node.address)
+        for _ in range(3):
+            for _ in range(10):
+                write()
+                wait_until(lambda: has_all(node, source), "the cluster falls behind")
+            for words in (["WATCH", "none"], ["MULTI"], ["EVAL_RO", SPIN + "return 1", 0], ["EXISTS", *range(20)], ["ECHO", "last"]):
+                caller.call(*words)
+            caller.send("EXEC")
+            await_busy(other)
+            write()
+            assert caller.receive() == [1, 0, b"last"]
+        wait_until(lambda: has_all(node, source), "the stream does not go on")
+        cluster.check_logs()
+
+
 def messages_keep_their_order_around_a_read_that_waits() -> None:
     with Cluster(3, namespaces=False) as cluster:
         cluster.form()
@@ -96,4 +129,4 @@ def messages_keep_their_order_around_a_read_that_waits() -> None:
 
 
 TESTS = [a_busy_script_may_meet_a_key_that_is_due, a_busy_script_keeps_its_client_s_caching,
-         messages_keep_their_order_around_a_read_that_waits]
+         the_stream_of_a_source_waits_for_a_busy_script, messages_keep_their_order_around_a_read_that_waits]
