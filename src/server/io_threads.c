@@ -119,6 +119,8 @@ struct io_threads {
     uint64_t cpu_us, looked_us; /* of all, at the last look */
     uint64_t clients;           /* of all threads */
     struct notes taken;
+    const void *spared;     /* io_threads_spare() */
+    struct io_link *kept;   /* its link, if that has come back */
     atomic_size_t wakes_at; /* the data loop sleeps until a thread has so many news; 0: awake */
 };
 
@@ -473,6 +475,8 @@ bool io_threads_sleep(struct io_threads *io, bool dozes)
 {
     if (io->started == 0)
         return true;
+    if (io->kept != NULL)
+        return false;
     const size_t wakes_at = dozes ? NEWS_GATHERED : 1;
     atomic_store(&io->wakes_at, wakes_at);
     for (size_t i = 0; i < io->started; i++)
@@ -666,7 +670,10 @@ static void hear(struct io_threads *io, struct io_link *l, unsigned news)
         return;
     }
     if (news & IO_RETURNED) {
-        take_back(io, l);
+        if (l->owner != NULL && l->owner == io->spared)
+            io->kept = l;
+        else
+            take_back(io, l);
         return;
     }
     if (news & IO_INPUT) {
@@ -684,10 +691,20 @@ static void hear(struct io_threads *io, struct io_link *l, unsigned news)
     io->tell(l->owner, news & (IO_INPUT | IO_ROOM | IO_HUNG_UP), NULL);
 }
 
+void io_threads_spare(struct io_threads *io, const void *owner)
+{
+    if (io != NULL)
+        io->spared = owner;
+}
+
 void io_threads_take(struct io_threads *io)
 {
     if (io == NULL)
         return;
+    struct io_link *const kept = io->kept;
+    io->kept = NULL;
+    if (kept != NULL)
+        hear(io, kept, IO_RETURNED);
     for (size_t i = 0; i < io->started; i++) {
         channel_take(&io->threads[i]->news, &io->taken);
         for (size_t j = 0; j < io->taken.count; j++)

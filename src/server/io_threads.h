@@ -58,7 +58,9 @@ size_t io_threads_default(void);
  * thread that has much to do is seldom asleep, and waking one costs as much as a command. */
 void io_threads_adapt(struct io_threads *io, uint64_t now_us, bool are_all);
 
-/* For io NULL, a server without any, the next two do nothing. */
+/* For io NULL, a server without any, the next three do nothing. */
+/* IO_RETURNED for this owner waits until another one is named, or NULL. */
+void io_threads_spare(struct io_threads *io, const void *owner);
 /* Tells the owners what has come. */
 void io_threads_take(struct io_threads *io);
 /* Hands over what the streams took since the last time. */

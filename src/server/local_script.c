@@ -13,6 +13,7 @@
 #include "runtime/loop.h"
 #include "server/conn.h"
 #include "server/dispatch.h"
+#include "server/io_threads.h"
 #include "server/listener.h"
 
 #define LOOK_US 1000 /* between two looks at the sockets */
@@ -36,7 +37,9 @@ static void serve_others(struct server *s)
     buf_init(&s->discard);
     loop_wait(s->loop, 0);
     listener_turn(s->listener); /* who wants to end it may have to connect first */
+    io_threads_spare(s->io, s->busy.caller); /* what its link has not sent would move its reply */
     conns_turn(s);
+    io_threads_spare(s->io, NULL);
     conns_flush(s);
     conns_reap(s);
     buf_clear(&s->discard);

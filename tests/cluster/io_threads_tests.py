@@ -1,6 +1,7 @@
 """io_threads_tests.py -- connections at I/O threads behave as those of the data loop: order, ends, limits; plain and in TLS."""
 from __future__ import annotations
 
+import contextlib
 import os
 import socket
 import ssl
@@ -8,10 +9,10 @@ import struct
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
-from avow import Client, Cluster, Node, ReplyError, free_ports, is_sanitized
+from avow import Client, Cluster, Node, ReplyError, free_ports, is_sanitized, patience
 from tls_tests import make
 
 CLIENTS = 12
@@ -245,4 +246,39 @@ def connections_move_in_the_middle_of_their_pipelines() -> None:
     with_node(scenario)
 
 
-TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle_of_their_pipelines]
+@contextlib.contextmanager
+def at_a_thread() -> Iterator[tuple[Node, Callable[[], Client]]]:
+    """Over a Unix socket, which takes some 200 KB and then nothing more."""
+    options = ["--io-threads", "2", "--io-threads-load", "0", "--busy-reply-threshold", "1"]
+    with Cluster(1, namespaces=False, options=options) as cluster:
+        node, path = cluster.nodes[0], cluster.directory + "/socket"
+
+        def connect() -> Client:
+            connection = socket.socket(socket.AF_UNIX)
+            connection.settimeout(patience(10))
+            connection.connect(path)
+            return client_over(connection)
+        node.options = ["--unixsocket", path]
+        cluster.form()
+        wait_for(lambda: b"io-thread=1" in node.call("CLIENT", "INFO"), "connections move to the thread")
+        yield node, connect
+        cluster.check_logs()
+
+
+def a_connection_comes_back_while_its_script_is_busy() -> None:
+    """With unsent replies. The script then comes to a write, and its first run is dropped."""
+    with at_a_thread() as (node, connect):
+        client, value, script = connect(), os.urandom(LARGE), "for i = 1, 2e7 do end return redis.call('INCR', 'runs')"
+        node.call("SET", "large", value)
+        node.call("SCRIPT", "LOAD", script)
+        client.send("GET", "large")
+        time.sleep(0.2)
+        node.call("CONFIG", "SET", "io-threads", 1)
+        client.send("EVAL", script, 0)
+        wait_for(lambda: "a script takes long" in node.log_tail(), "the script is busy")
+        time.sleep(0.2)
+        assert replies_of(client, 2) == [value, 1]
+
+
+TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle_of_their_pipelines,
+         a_connection_comes_back_while_its_script_is_busy]
