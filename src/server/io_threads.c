@@ -651,8 +651,13 @@ static void free_link(struct io_link *l)
 static void take_back(struct io_threads *io, struct io_link *l)
 {
     struct stream *stream = l->stream;
+    if (stream == NULL && l->out.size > 0 && !atomic_load(&l->thread->ends)) {
+        l->is_leaving = false; /* closed on its way: it lingers as any other */
+        order(l, ORDER_OPEN | ORDER_CLOSE);
+        return;
+    }
     if (stream == NULL) {
-        if (l->out.size > 0) /* what goes at once: the client has gone, or was closed */
+        if (l->out.size > 0) /* what goes at once */
             (void)stream_write(&l->socket, buf_data(&l->out), l->out.size);
         stream_close(&l->socket);
     } else {

@@ -280,5 +280,22 @@ def a_connection_comes_back_while_its_script_is_busy() -> None:
         assert replies_of(client, 2) == [value, 1]
 
 
+def a_connection_that_ends_on_its_way_back_gets_all_replies() -> None:
+    """Of some of these the socket is full, and the thread has the rest."""
+    with at_a_thread() as (node, connect):
+        value = os.urandom(1 << 19)
+        clients = {size: connect() for size in range(1 << 14, len(value), 1 << 14)}
+        node.call("SET", "value", value)
+        for size, client in clients.items():
+            client.send("GETRANGE", "value", 0, size - 1)
+        time.sleep(0.2)
+        node.call("CONFIG", "SET", "io-threads", 1)
+        for client in clients.values():
+            client.socket.shutdown(socket.SHUT_WR)
+        time.sleep(0.2)
+        for size, client in clients.items():
+            assert client.receive() == value[:size] and client.socket.recv(1) == b""
+
+
 TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle_of_their_pipelines,
-         a_connection_comes_back_while_its_script_is_busy]
+         a_connection_comes_back_while_its_script_is_busy, a_connection_that_ends_on_its_way_back_gets_all_replies]
