@@ -436,6 +436,7 @@ static bool take_input(struct conn *c)
 static bool conn_turn(struct conn *c)
 {
     c->active_ms = c->server->now_ms;
+    c->delays_stop = conn_delays_stop(c); /* an I/O thread may have sent it since */
     conn_socket_place(c);
     bool more = c->state < CONN_CLOSING && take_input(c);
     if (c->has_ended || (c->has_hung_up && c->blocked != NULL))

@@ -198,6 +198,7 @@ void conns_resume(struct server *s);
 void conn_note_output(struct conn *c);  /* something was appended to out */
 size_t conn_output_max(const struct conn *c); /* bytes of replies that may be unsent */
 void conn_check_output(struct conn *c); /* it may be closed for what it does not take */
+bool conn_delays_stop(const struct conn *c); /* the late reply of a write is still unsent */
 /* A reply was made: if it is the last that the client waits for, and no output is older, it is sent
  * now instead of at the end of the turn. Closes nothing. */
 void conn_answer(struct conn *c);

@@ -55,6 +55,13 @@ void conn_check_output(struct conn *c)
     conn_close(c, "output buffer limit");
 }
 
+bool conn_delays_stop(const struct conn *c)
+{
+    const struct io_link *link = c->stream.link;
+    return c->delays_stop && (c->reads_in_flight > 0 || /* a late reply counts as a read's */
+                              c->out.size > 0 || (link != NULL && io_link_is_writing(link)));
+}
+
 /* What the socket takes; false: the client is gone. */
 static bool write_output(struct conn *c)
 {
@@ -71,8 +78,7 @@ static bool write_output(struct conn *c)
         c->active_ms = c->server->now_ms;
         buf_consume(&c->out, (size_t)sent);
     }
-    if (c->out.size == 0 && c->reads_in_flight == 0) /* a late reply counts as a read's */
-        c->delays_stop = false;
+    c->delays_stop = conn_delays_stop(c);
     if (c->out.size == 0 && c->out.capacity > OUT_MEMORY_KEPT)
         outlet_release(c);
     outlet_note(c, sent > 0 ? (size_t)sent : 0);

@@ -628,6 +628,11 @@ bool io_link_await(struct io_link *l)
            away == BUFFER_AWAITED;
 }
 
+bool io_link_is_writing(const struct io_link *l)
+{
+    return (l->orders & ORDER_WRITE) != 0 || !has_output(l);
+}
+
 bool io_link_has_hung_up(const struct io_link *l)
 {
     return l->has_hung_up;

@@ -77,6 +77,7 @@ void io_link_return(struct io_link *l);
 bool io_link_is_misplaced(const struct io_link *l); /* its thread is to have fewer, or none */
 /* Where a write found no room: IO_ROOM comes. false: there is room by now. */
 bool io_link_await(struct io_link *l);
+bool io_link_is_writing(const struct io_link *l); /* it has bytes that the socket has not taken */
 bool io_link_has_hung_up(const struct io_link *l);
 bool io_link_has_failed(const struct io_link *l);
 size_t io_link_thread(const struct io_link *l); /* from 1 on */

@@ -208,11 +208,9 @@ static void announce(const struct server *s)
 /* A write may have deleted what its reply holds. */
 static bool owes_replies(const struct server *s)
 {
-    for (struct queue_node *n = queue_first(&s->conns); n != NULL; n = queue_next(&s->conns, n)) {
-        const struct conn *c = container_of(n, struct conn, node);
-        if (c->delays_stop && (c->reads_in_flight > 0 || c->out.size > 0))
+    for (struct queue_node *n = queue_first(&s->conns); n != NULL; n = queue_next(&s->conns, n))
+        if (conn_delays_stop(container_of(n, struct conn, node)))
             return true;
-    }
     return false;
 }
 

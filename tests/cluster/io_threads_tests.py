@@ -297,5 +297,26 @@ def a_connection_that_ends_on_its_way_back_gets_all_replies() -> None:
             assert client.receive() == value[:size] and client.socket.recv(1) == b""
 
 
+def a_node_that_stops_waits_for_late_replies_at_a_thread() -> None:
+    """Each is the only copy of its value. Of some the socket is full, and the thread has the end."""
+    with at_a_thread() as (node, connect):
+        value = os.urandom(5 << 20)
+        clients = {size: connect() for size in range(len(value) - 1000, len(value) - 500000, -1 << 16)}
+        node.call("CONFIG", "SET", "cache-size", "4mb")
+        node.call("MSET", *(word for size in clients for word in (size, value[:size])))
+        node.call("SAVE")
+        for size, client in clients.items():
+            number = client.call("CLIENT", "ID")
+            client.send("GETDEL", size)
+            while len(client.buffer) < size - 600000 or b" obl=0 " not in node.call("CLIENT", "LIST", "ID", number):
+                client.buffer += client.socket.recv(1 << 14)
+        node.process.terminate()
+        time.sleep(1)
+        for size, client in clients.items():
+            assert client.receive() == value[:size]
+        assert node.process.wait(patience(10)) == 0
+
+
 TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle_of_their_pipelines,
-         a_connection_comes_back_while_its_script_is_busy, a_connection_that_ends_on_its_way_back_gets_all_replies]
+         a_connection_comes_back_while_its_script_is_busy, a_connection_that_ends_on_its_way_back_gets_all_replies,
+         a_node_that_stops_waits_for_late_replies_at_a_thread]
