@@ -90,6 +90,7 @@ static void move_read(struct shard *s, struct batch *to, const struct batch *fro
                       const struct request *r, struct record *record)
 {
     to->clock_ms = MAX(to->clock_ms, from->clock_ms);
+    record->slot->has_waited = true;
     batch_add(&s->read_pool, to, r, record);
     record->slot = NULL;
 }

@@ -584,7 +584,7 @@ static enum dispatch dispatch_script(struct incoming *in)
 const char *dispatch_moves(struct slot *slot)
 {
     const struct server *s = slot->conn->server;
-    if (slot->is_late && s->pause != PAUSE_NONE)
+    if ((slot->is_late || slot->shard.has_waited) && s->pause != PAUSE_NONE)
         return "TRYAGAIN clients were paused before the script came to a write, not executed";
     return refusal_lacks_space(s, CMD_WRITE | CMD_DENY_OOM) ? refusal_space(s) : NULL;
 }

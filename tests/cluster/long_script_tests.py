@@ -4,7 +4,7 @@ import time
 from typing import Any, Callable, Iterator
 
 import samples
-from avow import Client, Cluster, Node, ReplyError, patience
+from avow import Client, Cluster, Node, ReplyError, encode, patience
 from long_read_tests import worker_ns
 
 COUNT = 20000
@@ -131,5 +131,21 @@ def an_endless_script_in_a_worker_keeps_nobody_waiting_and_can_be_ended() -> Non
         assert node.terminate() == 0, node.log_tail()
 
 
+def a_script_that_has_waited_behind_a_long_one_writes_nothing_in_a_pause() -> None:
+    with beyond_memory(1) as node:
+        client, writer = Client(node.address), "return redis.call('INCR', 'counter')"
+        for source in (ENDLESS, writer):
+            node.call("SCRIPT", "LOAD", source)
+        start(node, client, "EVAL", ENDLESS, 0).send("EVAL", writer, 0)
+        sent = len(encode(["EVAL", ENDLESS, 0]) + encode(["EVAL", writer, 0]))
+        until(lambda: b"tot-net-in=%d " % sent in node.call("CLIENT", "LIST"))
+        node.call("CLIENT", "PAUSE", 100000, "WRITE")
+        assert node.call("SCRIPT", "KILL") == b"OK" and "killed by user" in reply_of(client)
+        assert str(reply_of(client)).startswith("TRYAGAIN") and node.call("GET", "counter") is None
+        node.call("CLIENT", "UNPAUSE")
+        assert client.call("EVAL", writer, 0) == 1
+
+
 TESTS = [every_command_answers_a_long_script_as_a_short_one, long_scripts_are_counted_and_judged_as_others,
-         an_endless_script_in_a_worker_keeps_nobody_waiting_and_can_be_ended]
+         an_endless_script_in_a_worker_keeps_nobody_waiting_and_can_be_ended,
+         a_script_that_has_waited_behind_a_long_one_writes_nothing_in_a_pause]
