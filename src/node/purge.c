@@ -88,7 +88,8 @@ void purge_turn(struct shard *s)
     if (cache_range_room(s->cache) == 0)
         cache_sweep(s->cache, owed);
     const uint64_t began_us = s->o.clock.boot_us(s->o.clock.context);
-    s->purging = graveyard_purge(s->keyspace, MAX(rows, owed)) > 0;
+    /* The cache's slices give room for ranges back, and nothing tells when. */
+    s->purging = graveyard_purge(s->keyspace, MAX(rows, owed)) > 0 || cache_has_slices(s->cache);
     const uint64_t now_us = s->o.clock.boot_us(s->o.clock.context), took_us = now_us - began_us;
     p->served = served(s);
     p->rows = took_us > SLICE_US ? rows / 2 : MIN(2 * rows, ROWS_MAX);

@@ -201,6 +201,28 @@ static void large_objects_are_purged_as_fast_as_they_are_buried(void **state)
     sw_clear(&w);
 }
 
+static void the_purge_goes_on_by_itself_when_there_is_room_for_ranges(void **state)
+{
+    (void)state;
+    enum { OBJECTS = 3 * CACHE_RANGES_MAX };
+    struct sw_world w;
+    begin(&w);
+    write_each(&w, "SET key:", 0, 50000, " v"); /* to be looked through */
+    write_each(&w, "SETBIT sparse:", 0, OBJECTS, " 4000000000 1");
+    sw_settle(&w);
+    write_each(&w, "DEL sparse:", 0, OBJECTS, "");
+    sw_settle(&w);
+    const uint64_t end_us = w.now_us + 10000000;
+    while (w.now_us < end_us) {
+        sw_round(&w);
+        sw_work(&w);
+        sw_round(&w);
+        w.now_us = MAX(w.now_us + 1000, MIN(w.next_due_us, end_us));
+    }
+    assert_int_equal(graveyard_purged(shard_keyspace(w.shard)), OBJECTS);
+    sw_clear(&w);
+}
+
 /* Each entry fills the cache. */
 static void a_node_with_a_backlog_purges_too(void **state)
 {
@@ -307,6 +329,7 @@ int main(void)
         cmocka_unit_test(a_follower_passes_them_before_an_entry_comes),
         cmocka_unit_test(rows_are_purged_as_fast_as_they_are_buried),
         cmocka_unit_test(large_objects_are_purged_as_fast_as_they_are_buried),
+        cmocka_unit_test(the_purge_goes_on_by_itself_when_there_is_room_for_ranges),
         cmocka_unit_test(a_node_with_a_backlog_purges_too),
         cmocka_unit_test(writes_wait_for_a_late_majority_in_one_batch),
         cmocka_unit_test(a_majority_that_stands_still_holds_writes_by_their_work),
