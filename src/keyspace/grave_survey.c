@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
+#include "keyspace/keyspace.h"
 #include "keyspace/meta.h"
 #include "kv/kv.h"
 
@@ -12,6 +13,8 @@
 #define READ_BYTES_MAX ((size_t)8 << 20) /* each survey begins with a seek and no read-ahead */
 #define FOUND_BYTES_MAX ((size_t)1 << 20)
 #define OWED_BYTES_MAX ((size_t)256 << 20) /* for rows_min: a stop or a snapshot waits for it */
+#define ROW_BYTES 4096                     /* as a chunk of a string */
+#define STREAM_ROW_BYTES 256               /* its count leaves out pending entries and consumers */
 
 void grave_bounds(const struct grave *g, uint8_t *lower, uint8_t *upper)
 {
@@ -23,13 +26,20 @@ void grave_bounds(const struct grave *g, uint8_t *lower, uint8_t *upper)
         put_be32(upper + 1, get_be32(lower + 1) + 1);
 }
 
+uint64_t grave_rows(uint8_t type, uint64_t count, uint64_t bytes)
+{
+    if (type == TYPE_STRING) /* count is its length */
+        return count / ROW_BYTES + 1;
+    return MAX(count, bytes / (type == TYPE_STREAM ? STREAM_ROW_BYTES : ROW_BYTES));
+}
+
 struct remains remains_of(struct bytes key, struct bytes row)
 {
     if (bytes_data(key)[0] != 'K')
         return (struct remains){0};
     struct meta m;
     meta_decode(key, row, &m);
-    return (struct remains){meta_due(&m), m.version, m.count};
+    return (struct remains){meta_due(&m), m.version, grave_rows(m.type, m.count, m.size_bytes)};
 }
 
 static void note(struct grave_survey *s, struct bytes key, struct remains remains)

@@ -28,9 +28,13 @@ static inline struct bytes grave_key(const struct grave *g)
 /* The bounds of the rows that it stands for; both are of its key's size. */
 void grave_bounds(const struct grave *g, uint8_t *lower, uint8_t *upper);
 
+/* The estimate in a G row, for so many bytes in count elements of type (TYPE_NONE: keys). Long
+ * ones count as several rows: only a range gives their disk space back without reading them. */
+uint64_t grave_rows(uint8_t type, uint64_t count, uint64_t bytes);
+
 /* What hangs on a K row; 0: nothing. */
 struct remains {
-    uint64_t due, version, count;
+    uint64_t due, version, rows;
 };
 struct remains remains_of(struct bytes key, struct bytes row);
 

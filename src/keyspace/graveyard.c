@@ -96,18 +96,28 @@ static struct grave version_grave(uint64_t version)
     return g;
 }
 
-static void bury(struct keyspace *k, struct grave g, uint64_t rows)
+static void put_estimate(struct keyspace *k, const struct grave *g, uint64_t rows)
 {
     uint8_t value[8];
     put_le64(value, rows);
+    cache_put(k->cache, grave_key(g), bytes_of(value, sizeof(value)));
+}
+
+/* The digest takes the row with count, so the estimate may differ between builds. */
+static void bury(struct keyspace *k, struct grave g, uint64_t count, uint64_t rows)
+{
+    uint8_t value[8];
+    put_le64(value, count);
     keyspace_row_put(k, grave_key(&g), bytes_of(value, sizeof(value)));
+    if (rows != count)
+        put_estimate(k, &g, rows);
     list_grave(&k->graves, g);
     k->now_counters.graves++;
 }
 
-void grave_bury_version(struct keyspace *k, uint64_t version, uint64_t rows)
+void grave_bury_version(struct keyspace *k, uint64_t version, uint64_t count, uint64_t rows)
 {
-    bury(k, version_grave(version), rows);
+    bury(k, version_grave(version), count, rows);
 }
 
 static void note_dead_versions(struct keyspace *k)
@@ -125,7 +135,7 @@ void grave_bury_database(struct keyspace *k, const struct database *d)
     put_be32(g.key + 1, d->number);
     k->now_counters.flushed_bytes += d->used_bytes;
     note_dead_versions(k);
-    bury(k, g, d->size);
+    bury(k, g, d->size, grave_rows(TYPE_NONE, d->size, d->used_bytes));
 }
 
 void graves_clear(struct graves *all)
@@ -171,9 +181,7 @@ static void purge_row(struct keyspace *k, const struct grave *g, struct bytes ke
         cache_del(k->cache, expire_index_key(&k->key, remains.due, key));
     const struct grave items = version_grave(remains.version);
     if (remains.version != 0 && !is_buried(k, &items)) {
-        uint8_t rows[8];
-        put_le64(rows, remains.count);
-        cache_put(k->cache, grave_key(&items), bytes_of(rows, sizeof(rows)));
+        put_estimate(k, &items, remains.rows);
         list_grave(&k->graves, items);
         k->now_counters.graves++;
     }

@@ -140,8 +140,9 @@ struct bytes keyspace_row_key_in(struct keyspace *k, uint32_t number, struct byt
 /* A walk of a whole table will go on from the cursor: readers fetch what follows. */
 void keyspace_read_ahead(struct keyspace *k, const struct cache_cursor *cursor);
 
-/* Buries what was reached by a number that nobody uses any more. rows: about how many. */
-void grave_bury_version(struct keyspace *k, uint64_t version, uint64_t rows);
+/* Buries what was reached by a number that nobody uses any more. count: for the digest; rows: by
+ * grave_rows(). */
+void grave_bury_version(struct keyspace *k, uint64_t version, uint64_t count, uint64_t rows);
 /* d: as it was; another has taken its place. */
 void grave_bury_database(struct keyspace *k, const struct database *d);
 void graves_load(struct keyspace *k);

@@ -226,7 +226,7 @@ void object_replace(struct object *o, enum type type, enum encoding encoding)
 {
     CHECK(type != TYPE_NONE);
     if (o->version != 0) /* the rows stay until the graveyard is purged, in a later turn */
-        grave_bury_version(o->keyspace, o->version, object_row_count(o));
+        object_bury_rows(o);
     o->type = type;
     o->encoding = encoding;
     o->deadline = o->version = o->count = o->items_bytes = 0;
@@ -361,7 +361,7 @@ void object_delete(struct object *o)
     if (o->existed)
         unlink_rows(o);
     if (o->version != 0)
-        grave_bury_version(o->keyspace, o->version, object_row_count(o));
+        object_bury_rows(o);
     buf_reset(&o->scratch);
     become_absent(o);
 }

@@ -494,6 +494,12 @@ uint64_t object_row_count(const struct object *o)
     return o->type == TYPE_STRING ? o->count / 4096 + 1 : o->count;
 }
 
+void object_bury_rows(const struct object *o)
+{
+    grave_bury_version(o->keyspace, o->version, object_row_count(o),
+                       grave_rows((uint8_t)o->type, o->count, o->items_bytes));
+}
+
 static void walk_all_rows(const struct object *o, struct cache_cursor *cursor)
 {
     uint8_t lower[9], upper[9];

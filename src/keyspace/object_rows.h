@@ -133,8 +133,10 @@ bool rows_cursor_next(struct object_cursor *cursor, struct bytes *subkey, struct
 
 /* The packed elements become rows of a new version. */
 void rows_spill(struct object *o);
-/* About how many item rows o has, for the graveyard. */
+/* About how many item rows o has. The digest and what scripts pay depend on it. */
 uint64_t object_row_count(const struct object *o);
+/* Leaves them to the graveyard. */
+void object_bury_rows(const struct object *o);
 /* Copies the item rows to a new version and returns it. */
 uint64_t object_copy_rows(struct object *o);
 

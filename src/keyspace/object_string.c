@@ -166,7 +166,7 @@ static void drop_chunks(struct object *o)
 {
     if (o->version == 0)
         return;
-    grave_bury_version(o->keyspace, o->version, object_row_count(o));
+    object_bury_rows(o);
     o->version = o->count = 0;
 }
 

@@ -103,6 +103,94 @@ static void keys_are_not_read_when_all_were_flushed(void **state)
     world_clear(&w);
 }
 
+static size_t ranges(struct world *w)
+{
+    return CACHE_RANGES_MAX - cache_range_room(w->cache);
+}
+
+static const uint8_t ZEROS[100000];
+
+static void strings_of_a_flushed_database_are_judged_by_their_chunks(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, 64 << 20);
+    fill_small(&w, 0);
+    world_begin(&w, 1);
+    for (uint64_t i = 0; i < 2 * (uint64_t)CACHE_RANGES_MAX; i++)
+        put_key(&w, 1, i, bytes_of(ZEROS, sizeof(ZEROS)), 0);
+    world_end(&w);
+    restart(&w);
+    flush(&w, 1);
+    purge_all(&w);
+    assert_int_equal(ranges(&w), 0);
+    assert_small(&w, 1);
+    world_clear(&w);
+}
+
+/* Far fewer elements than make a range by their number. */
+static void put_heavy(struct world *w, enum type type)
+{
+    const bool is_stream = type == TYPE_STREAM;
+    struct object o;
+    world_begin(w, 1);
+    object_open(w->k, 1, BYTES("heavy"), &o);
+    object_create(&o, type, is_stream ? ENCODING_STREAM : ENCODING_HASHTABLE);
+    for (uint64_t i = 0; i < (is_stream ? 100000 : 700); i++)
+        object_put(&o, is_stream ? SPACE_PENDING : SPACE_FIELD, bytes_of(&i, sizeof(i)),
+                   bytes_of(ZEROS, is_stream ? 24 : sizeof(ZEROS)));
+    object_save(&o);
+    object_close(&o);
+    world_end(w);
+}
+
+static void delete_heavy(struct world *w)
+{
+    struct object o;
+    world_begin(w, 1);
+    assert_true(object_open(w->k, 1, BYTES("heavy"), &o));
+    object_delete(&o);
+    object_close(&o);
+    world_end(w);
+}
+
+static void long_elements_and_pending_entries_go_as_a_range(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        struct world w;
+        world_init(&w, 256 << 20);
+        fill_small(&w, 0);
+        put_heavy(&w, i < 2 ? TYPE_HASH : TYPE_STREAM);
+        if (i % 2 == 0)
+            delete_heavy(&w);
+        else
+            flush(&w, 1);
+        restart(&w);
+        assert_in_range(purge_all(&w), 1, 100);
+        assert_small(&w, 1);
+        world_clear(&w);
+    }
+}
+
+static void few_keys_of_many_bytes_go_as_a_range_beside_another_database(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, 256 << 20);
+    fill_small(&w, 0);
+    world_begin(&w, 1);
+    for (uint64_t i = 0; i < 1100; i++)
+        put_key(&w, 1, i, bytes_of(ZEROS, OBJECT_WHOLE_STRING_MAX), 0);
+    world_end(&w);
+    flush(&w, 1);
+    restart(&w);
+    assert_in_range(purge_all(&w), 1, 100);
+    assert_int_equal(ranges(&w), 1);
+    assert_small(&w, 1);
+    world_clear(&w);
+}
+
 static void a_flush_that_is_taken_back_kills_no_version(void **state)
 {
     (void)state;
@@ -311,6 +399,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_are_not_read_when_all_were_flushed),
+        cmocka_unit_test(strings_of_a_flushed_database_are_judged_by_their_chunks),
+        cmocka_unit_test(long_elements_and_pending_entries_go_as_a_range),
+        cmocka_unit_test(few_keys_of_many_bytes_go_as_a_range_beside_another_database),
         cmocka_unit_test(a_flush_that_is_taken_back_kills_no_version),
         cmocka_unit_test(a_purge_leaves_what_lives_and_nothing_else),
         cmocka_unit_test(the_keys_of_a_stored_database_are_left_to_surveys),
