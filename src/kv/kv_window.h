@@ -23,6 +23,7 @@ struct window {
     uint32_t references, count;
     uint32_t lap; /* in which it was last counted as reused; 0: never */
     bool is_used;
+    bool has_deleted; /* many rows, which a seek in the database would come over again */
     struct window_row {
         uint16_t at, key_size, value_size;
     } rows[]; /* rising */

@@ -92,6 +92,7 @@ static struct window *join(struct window_set *s, struct window *w, struct window
     if (both == NULL)
         return w;
     both->is_used = w->is_used || neighbour->is_used;
+    both->has_deleted = w->has_deleted || neighbour->has_deleted;
     both->lap = MAX(w->lap, neighbour->lap);
     drop(s, neighbour);
     window_unref(w);

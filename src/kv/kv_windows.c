@@ -42,6 +42,7 @@ struct walk {
     struct buf edge;
     bool forward;         /* of the last seek of below */
     struct window *ahead; /* where the walk leaves below again; NULL: nowhere */
+    bool ends_ahead;      /* below was made for that seek, and ends there */
     struct window_draft draft;
     enum {
         COPY_NONE,
@@ -136,7 +137,7 @@ static void read_window(struct walk *w, struct bytes edge, bool forward)
     struct kv_range bounds = w->range;
     if (ahead != NULL && is_within(ahead->range, edge, forward))
         return;
-    if (ahead != NULL && (ahead->count == 0 || ahead->count >= SEEK_ROWS) &&
+    if (ahead != NULL && (ahead->count == 0 || ahead->count >= SEEK_ROWS || ahead->has_deleted) &&
         is_within(bounds, entry_of(ahead->range, forward), forward))
         *(forward ? &bounds.to : &bounds.from) = entry_of(ahead->range, forward);
     struct window *window = window_read(w->all->kv, bounds, edge, forward);
@@ -195,7 +196,7 @@ static bool has_room_for_large(const struct kv_windows *all)
 static void keep(struct walk *w, struct window *window)
 {
     if (window != NULL)
-        window->is_used = w->copy == COPY_DELETED;
+        window->is_used = window->has_deleted = w->copy == COPY_DELETED;
     window_set_add(&w->all->set, window);
     w->copy = COPY_NONE;
 }
@@ -249,7 +250,7 @@ static bool meets_window(struct walk *w)
     } else if (kv_iterator_status(w->below, NULL) != STATUS_OK) {
         return false;
     }
-    const bool meets = w->is_on_row_below;
+    const bool meets = w->is_on_row_below || w->ends_ahead;
     const bool is_of_use = w->copy >= COPY_ROWS || (w->copy == COPY_SEEK && meets);
     keep(w, is_of_use ? window_up_to(&w->draft, end) : NULL);
     buf_set(&w->edge, end);
@@ -280,13 +281,36 @@ static void leave_row(struct walk *w)
     w->window = NULL;
 }
 
+static void watch_ahead(struct walk *w, struct window *ahead)
+{
+    w->ahead = ahead;
+    ahead->references++;
+}
+
+/* A move ends only at a row or a bound. So deleted rows that the window ahead has get a bound. */
+static void open_below(struct walk *w, struct window *ahead, bool forward)
+{
+    const bool ends_ahead = ahead != NULL && ahead->has_deleted;
+    struct kv_range bounds = w->range;
+    if (w->below != NULL && !w->ends_ahead && !ends_ahead)
+        return;
+    if (ends_ahead) {
+        *(forward ? &bounds.to : &bounds.from) = entry_of(ahead->range, forward);
+        watch_ahead(w, ahead);
+    }
+    kv_iterator_free(w->below);
+    w->below = (w->is_near ? kv_iterate_near : kv_iterate)(w->all->kv, bounds);
+    w->ends_ahead = ends_ahead;
+}
+
 /* From w->edge, which is in no window; ahead: the next one. */
 static void seek_below(struct walk *w, struct window *ahead, bool forward, bool goes_on)
 {
     const struct bytes edge = buf_bytes(&w->edge);
     uint64_t passed = 0;
-    if (w->below == NULL)
-        w->below = (w->is_near ? kv_iterate_near : kv_iterate)(w->all->kv, w->range);
+    if (ahead != NULL && !is_within(w->range, entry_of(ahead->range, forward), forward))
+        ahead = NULL;
+    open_below(w, ahead, forward);
     w->is_on_row_below = window_seek(w->below, edge, forward, &passed);
     w->passed += passed;
     w->forward = forward;
@@ -298,12 +322,10 @@ static void seek_below(struct walk *w, struct window *ahead, bool forward, bool 
         w->copy = goes_on ? COPY_ROWS : COPY_SEEK;
     if (w->copy != COPY_NONE)
         window_draft_begin(&w->draft, edge, forward);
-    if (ahead == NULL || !is_within(w->range, entry_of(ahead->range, forward), forward))
+    if (ahead == NULL || w->ends_ahead)
         return;
-    if (w->copy != COPY_NONE || ahead->count >= SEEK_ROWS) { /* behind it comes another seek */
-        w->ahead = ahead;
-        ahead->references++;
-    }
+    if (w->copy != COPY_NONE || ahead->count >= SEEK_ROWS) /* behind it comes another seek */
+        watch_ahead(w, ahead);
 }
 
 /* goes_on: from a row, by a step. */
@@ -334,6 +356,10 @@ static bool go_from_edge(struct walk *w, bool forward, bool goes_on)
 
 static bool step_below(struct walk *w, bool forward)
 {
+    if (forward != w->forward && w->ends_ahead) { /* it may turn again, and go past that end */
+        window_edge_behind(&w->edge, kv_iterator_key(w->below), forward);
+        return go_from_edge(w, forward, false);
+    }
     if (forward != w->forward)
         end_copy(w);
     else if (w->copy == COPY_SEEK && w->draft.count + 1 >= COPY_ROWS_MIN)

@@ -7,7 +7,7 @@
  *   - of what a walk has read anyway, while there is room; without room by one walk of many, so
  *     that scans displace little;
  *   - ahead of places where walks begin again and again: the head of a queue, the end of a stream;
- *   - of a stretch of many deleted rows that a seek came over.
+ *   - of a stretch of many deleted rows that a seek came over. Later seeks end before it.
  *
  * For one thread at a time. */
 

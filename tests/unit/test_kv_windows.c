@@ -347,6 +347,27 @@ static void deleted_rows_are_sought_through_once_and_only_if_to_their_end(void *
     end(&w);
 }
 
+/* As at the head of a list that was drained and is pushed to again. */
+static void a_seek_stops_where_deleted_rows_were_passed_before(void **state)
+{
+    (void)state;
+    for (int forward = 0; forward <= 1; forward++) {
+        struct world w;
+        uint64_t passed = 0;
+        begin(&w, PLACE_REAL, ROOMY);
+        set_rows(&w, 10, KEYS - 20, 0);
+        for (uint32_t n = 20, apart = 1; n < KEYS - 20; n += apart, apart = apart * 7 % 300) {
+            struct kv_iterator *i = kv_windows_iterate(w.windows, all_keys());
+            assert_true(move(i, forward ? SEEK : SEEK_BACK, key_of(forward ? KEYS - n : n)));
+            assert_true(bytes_equal(kv_iterator_key(i), key_of(forward ? KEYS - 10 : 9)));
+            passed += kv_iterator_passed(i);
+            kv_iterator_free(i);
+        }
+        assert_in_range(passed, KEYS / 2, 2 * KEYS);
+        end(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -360,6 +381,7 @@ int main(void)
         cmocka_unit_test(a_read_that_fails_is_never_the_end_of_the_rows),
         cmocka_unit_test(a_window_ends_before_many_deleted_rows),
         cmocka_unit_test(deleted_rows_are_sought_through_once_and_only_if_to_their_end),
+        cmocka_unit_test(a_seek_stops_where_deleted_rows_were_passed_before),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
