@@ -16,6 +16,7 @@
 #define GROUP_KEY offsetof(struct group, key)
 #define AHEAD 6 /* rows that a walk prefetches: they lie all over the memory */
 #define RUN_MAX 8 /* clean or deleted rows: more of them are for a search in the window, or a gap */
+#define ONE_READ_PASSED_MIN 1024 /* deleted rows, after which one read gets windows */
 #define ROW_KEY offsetof(struct row, key)
 
 static struct level *level_at(struct cache *c, int i)
@@ -348,12 +349,14 @@ static void below_step(struct cache_cursor *cursor)
                                                          : kv_iterator_prev(cursor->below));
 }
 
-/* NULL: it uses none. */
+/* NULL: it uses none. One read seldom comes by a row twice, but each of its seeks may come over the
+ * same deleted ones. */
 static struct kv_windows *windows_of(const struct cache_cursor *cursor)
 {
     struct cache *c = cursor->cache;
-    const bool is_for_one_read = c->size_bytes == 0 || c->record != NULL;
-    return !cursor->is_large || is_for_one_read ? NULL : cache_windows(c);
+    const bool is_for_one_read = c->is_of_view || c->record != NULL;
+    const bool are_of_use = is_for_one_read ? c->passed >= ONE_READ_PASSED_MIN : c->size_bytes > 0;
+    return cursor->is_large && are_of_use ? cache_windows(c) : NULL;
 }
 
 static struct kv_iterator *iterate(struct cache_cursor *cursor, struct kv_range range)

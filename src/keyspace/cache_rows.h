@@ -149,6 +149,7 @@ struct cache {
     struct queue views; /* that are open */
     size_t view_bytes;  /* that they have copied */
     bool read_only;
+    bool is_of_view; /* cache_view_load() has made it */
     void (*before_cut)(void *context);
     void *before_cut_context;
     size_t bytes, dirty_bytes, frozen_bytes;

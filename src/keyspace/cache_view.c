@@ -121,6 +121,7 @@ struct cache_view *cache_view_open(struct cache *c, struct bytes prefixes, size_
 struct cache *cache_view_load(struct cache_view *v)
 {
     struct cache *c = cache_new(v->snapshot, 0);
+    c->is_of_view = true;
     struct reader r;
     for (reader_init(&r, buf_bytes(&v->copies)); reader_left(&r) > 0;) {
         const uint8_t kind = reader_u8(&r);

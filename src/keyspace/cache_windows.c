@@ -8,6 +8,7 @@
 
 #define WINDOWS_SHARE 32
 #define EARNED_SHARE 4 /* at most; the rest may all be changes */
+#define VIEW_WINDOWS_BYTES ((size_t)4 << 20)
 
 static size_t bytes_of_windows(const struct kv_windows *windows)
 {
@@ -16,6 +17,8 @@ static size_t bytes_of_windows(const struct kv_windows *windows)
 
 static size_t room(const struct cache *c)
 {
+    if (c->is_of_view)
+        return VIEW_WINDOWS_BYTES;
     const size_t taken = c->bytes + bytes_of_windows(c->stale_windows);
     return c->size_bytes / WINDOWS_SHARE + c->size_bytes - MIN(c->size_bytes, taken);
 }

@@ -203,6 +203,48 @@ static void a_row_that_cuts_a_gap_is_found_without_the_store(void **state)
     close_world(&p);
 }
 
+static uint64_t passed_from_each(struct cache *c, int rows, int apart)
+{
+    struct cache_stats before, after;
+    struct bytes key, value;
+    char from[16];
+    cache_stats(c, &before);
+    for (int i = 1; i + apart < rows; i += apart) {
+        struct cache_cursor cursor;
+        snprintf(from, sizeof(from), "Ia%04d", i);
+        cache_cursor_open(c, &cursor, BYTES("Ia"), BYTES("Ib"), FORWARD);
+        cache_cursor_expect_many(&cursor);
+        cache_cursor_seek(&cursor, bytes_from_string(from));
+        assert_true(cache_cursor_next(&cursor, &key, &value));
+        snprintf(from, sizeof(from), "Ia%04d", i - 1 + apart);
+        assert_true(bytes_equal(key, bytes_from_string(from)));
+        cache_cursor_close(&cursor);
+    }
+    cache_stats(c, &after);
+    return after.passed - before.passed;
+}
+
+/* As DUMP does for the consumers of a stream, whose earlier deliveries are all acknowledged. */
+static void one_read_of_many_walks_does_not_pass_the_same_tombstones_in_each(void **state)
+{
+    (void)state;
+    enum { ROWS = 9000, APART = 50 };
+    struct world p;
+    struct buf recorded = {0};
+    struct cache *c = open_with_tombstones(&p, ROWS, 0, ROWS);
+    for (int i = 0; i < ROWS; i += APART)
+        put_rows(c, i, i + 1);
+    struct cache_view *view = cache_view_open(c, BYTES("\0\0\0\0"), SIZE_MAX, NULL);
+    struct cache *viewed = cache_view_load(view);
+    assert_in_range(passed_from_each(viewed, ROWS, APART), ROWS / 2, 3 * ROWS);
+    cache_free(viewed);
+    cache_view_close(view);
+    cache_record(c, &recorded); /* as in a rehearsal */
+    assert_in_range(passed_from_each(c, ROWS, APART), ROWS / 2, 3 * ROWS);
+    buf_clear(&recorded);
+    close_world(&p);
+}
+
 /* A queue: what comes and goes between two flushes is not written, and walked over once. */
 static void a_row_made_and_deleted_between_two_cuts_leaves_nothing(void **state)
 {
@@ -301,6 +343,7 @@ int main(void)
         cmocka_unit_test(gaps_join_again_when_the_rows_between_them_are_gone),
         cmocka_unit_test(rows_before_tombstones_are_taken_without_passing_those_each_time),
         cmocka_unit_test(a_row_that_cuts_a_gap_is_found_without_the_store),
+        cmocka_unit_test(one_read_of_many_walks_does_not_pass_the_same_tombstones_in_each),
         cmocka_unit_test(a_row_made_and_deleted_between_two_cuts_leaves_nothing),
         cmocka_unit_test(a_bounded_walk_pauses_among_deleted_rows),
         cmocka_unit_test(a_bounded_walk_does_not_pass_the_same_tombstones_at_each_pause),
