@@ -143,7 +143,7 @@ struct cache_cursor {
     enum direction direction;
     bool inclusive;            /* key itself may be next */
     bool lends;                /* its user needs no value once that row has changed */
-    bool is_small, is_large, is_last, skips_store, has_image, has_windows;
+    bool is_small, is_large, is_sparse, is_last, skips_store, has_image, has_windows;
     bool below_is_set, below_is_valid, below_is_taken; /* it stands on what was given last */
     uint64_t below_passed;     /* deleted rows in the store on the way to where below stands */
     uint64_t below_steps;      /* the same of its last move; gaps take nothing off */
@@ -166,6 +166,8 @@ void cache_cursor_open(struct cache *c, struct cache_cursor *cursor, struct byte
 void cache_cursor_expect_few(struct cache_cursor *cursor);
 /* Or: they are many, and live. Those that walks come by are kept (kv/kv_windows.h). */
 void cache_cursor_expect_many(struct cache_cursor *cursor);
+/* Or: many may be deleted. Only the stretches of those that seeks come over are kept. */
+void cache_cursor_expect_deleted(struct cache_cursor *cursor);
 /* Or: nobody will read what the store has of them again. */
 void cache_cursor_expect_end(struct cache_cursor *cursor);
 /* Or: it gives dirty rows alone. false: the store has no others anyway. */

@@ -89,6 +89,12 @@ void cache_cursor_expect_many(struct cache_cursor *cursor)
     cursor->is_large = true;
 }
 
+void cache_cursor_expect_deleted(struct cache_cursor *cursor)
+{
+    CHECK(!cursor->below_is_set);
+    cursor->is_sparse = true;
+}
+
 void cache_cursor_expect_end(struct cache_cursor *cursor)
 {
     CHECK(!cursor->below_is_set);
@@ -356,15 +362,15 @@ static struct kv_windows *windows_of(const struct cache_cursor *cursor)
     struct cache *c = cursor->cache;
     const bool is_for_one_read = c->is_of_view || c->record != NULL;
     const bool are_of_use = is_for_one_read ? c->passed >= ONE_READ_PASSED_MIN : c->size_bytes > 0;
-    return cursor->is_large && are_of_use ? cache_windows(c) : NULL;
+    return (cursor->is_large || cursor->is_sparse) && are_of_use ? cache_windows(c) : NULL;
 }
 
 static struct kv_iterator *iterate(struct cache_cursor *cursor, struct kv_range range)
 {
     struct kv_windows *windows = windows_of(cursor);
-    cursor->has_windows = windows != NULL;
+    cursor->has_windows = windows != NULL && cursor->is_large; /* else too few for leaps */
     if (windows != NULL)
-        return kv_windows_iterate(windows, range);
+        return (cursor->is_large ? kv_windows_iterate : kv_windows_iterate_sparse)(windows, range);
     return (cursor->is_last ? kv_iterate_once : kv_iterate)(cursor->cache->kv, range);
 }
 

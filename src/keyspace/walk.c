@@ -23,6 +23,7 @@ static void walk_between(struct keyspace *k, struct key_cursor *cursor, uint32_t
     cursor->db = db;
     cache_cursor_open(k->cache, &cursor->rows, bytes_of(lower, sizeof(lower)),
                       bytes_of(upper, sizeof(upper)), FORWARD);
+    cache_cursor_expect_deleted(&cursor->rows);
 }
 
 void keyspace_walk(struct keyspace *k, struct key_cursor *cursor, uint32_t db, uint64_t from)

@@ -35,7 +35,7 @@ struct walk {
     struct window *window; /* that has its row; NULL: below has, or it has none */
     uint32_t at;
     struct kv_iterator *below; /* NULL until it is needed */
-    bool is_near, is_on_row_below;
+    bool is_near, is_sparse, is_on_row_below;
     uint32_t seeks; /* of the place where below began; its last row inherits them */
     uint32_t steps; /* of below since then */
     uint64_t passed;
@@ -211,7 +211,7 @@ static void copy_row(struct walk *w, struct bytes key, struct bytes value)
     window_edge_behind(&w->edge, key, !w->forward);
     const bool is_of_use = w->copy == COPY_DELETED || (w->copy == COPY_ROWS && w->draft.count > 0);
     keep(w, is_of_use ? window_up_to(&w->draft, buf_bytes(&w->edge)) : NULL);
-    if (!has_room(w->all))
+    if (w->is_sparse || !has_room(w->all))
         return;
     w->copy = COPY_ROWS;
     if (!is_kept)
@@ -273,7 +273,8 @@ static const struct walk *const_walk_of(const struct kv_iterator *i)
 
 static void leave_row(struct walk *w)
 {
-    if (w->is_on_row_below && w->steps < SEEK_ROWS) /* in long steps each window is used once */
+    const bool is_short = w->steps < SEEK_ROWS; /* in long steps each window is used once */
+    if (w->is_on_row_below && is_short && !w->is_sparse)
         pass_seeks_on(w, kv_iterator_key(w->below));
     end_copy(w);
     w->is_on_row_below = false;
@@ -316,6 +317,8 @@ static void seek_below(struct walk *w, struct window *ahead, bool forward, bool 
     w->forward = forward;
     if (passed >= EMPTY_ROWS)
         w->copy = COPY_DELETED;
+    else if (w->is_sparse)
+        w->copy = COPY_NONE;
     else if (count_seek(w, edge, forward))
         return; /* ahead may be gone */
     else if (has_room(w->all) || ++w->all->seeks % COPY_EVERY == 0)
@@ -516,5 +519,12 @@ struct kv_iterator *kv_windows_iterate_near(struct kv_windows *all, struct kv_ra
 {
     struct kv_iterator *i = kv_windows_iterate(all, range);
     walk_of(i)->is_near = true;
+    return i;
+}
+
+struct kv_iterator *kv_windows_iterate_sparse(struct kv_windows *all, struct kv_range range)
+{
+    struct kv_iterator *i = kv_windows_iterate(all, range);
+    walk_of(i)->is_sparse = true;
     return i;
 }

@@ -33,6 +33,8 @@ void kv_windows_resize(struct kv_windows *all, size_t bytes_max);
  * is freed. */
 struct kv_iterator *kv_windows_iterate(struct kv_windows *all, struct kv_range range);
 struct kv_iterator *kv_windows_iterate_near(struct kv_windows *all, struct kv_range range);
+/* The same, but it makes windows only where a seek came over many deleted rows. */
+struct kv_iterator *kv_windows_iterate_sparse(struct kv_windows *all, struct kv_range range);
 
 /* Of such an iterator on a row: up to count steps at once, as far as its window has rows that come
  * before stop (empty: any). Returns how many. */

@@ -4,7 +4,9 @@
 
 #include <stdio.h>
 
+#include "base/prng.h"
 #include "keyspace/cache.h"
+#include "keyspace/object.h"
 #include "kv/kv.h"
 #include "kv_place.h"
 
@@ -335,6 +337,55 @@ static void a_bounded_walk_does_not_pass_the_same_tombstones_at_each_pause(void 
     close_world(&p);
 }
 
+/* Makes the keys that are not there, and deletes the others. */
+static void turn_keys(struct keyspace *k, int from, int to)
+{
+    char name[16];
+    keyspace_entry_begin(k, keyspace_applied(k).index + 1, 1, 1);
+    keyspace_request_begin(k, 1);
+    for (int i = from; i < to; i++) {
+        struct object o;
+        snprintf(name, sizeof(name), "%d", i);
+        if (object_open(k, 0, bytes_from_string(name), &o))
+            object_delete(&o);
+        else
+            object_set_string(&o, BYTES("value"));
+        object_save(&o);
+        object_close(&o);
+    }
+    keyspace_entry_end(k);
+}
+
+/* The steps of a SCAN, or RANDOMKEY, among new keys after the old ones were deleted. */
+static void walks_of_keys_do_not_pass_the_same_tombstones_in_each(void **state)
+{
+    (void)state;
+    enum { OLD = 9000, NEW = 1100, DRAWS = 200 };
+    struct world p;
+    struct prng chance;
+    struct buf name = {0};
+    struct cache_stats before, after;
+    struct keyspace *k = keyspace_open(open_world(&p, PLACE_REAL), (uint8_t[SIPHASH_KEY_SIZE]){0});
+    MUST(kv_hold_compactions(p.kv, true, error));
+    for (int i = 0; i < 2; i++) {
+        turn_keys(k, 0, OLD);
+        flush(&p);
+    }
+    turn_keys(k, OLD, OLD + NEW);
+    prng_seed(&chance, 1);
+    cache_stats(p.cache, &before);
+    keyspace_entry_begin(k, keyspace_applied(k).index + 1, 1, 1);
+    for (int i = 0; i < DRAWS; i++)
+        assert_int_equal(keyspace_random_key(k, 0, (struct key_draw){.chance = &chance}, &name),
+                         STATUS_OK);
+    keyspace_entry_end(k);
+    cache_stats(p.cache, &after);
+    assert_in_range(after.passed - before.passed, OLD / 2, 2 * OLD);
+    buf_clear(&name);
+    keyspace_close(k);
+    close_world(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -347,6 +398,7 @@ int main(void)
         cmocka_unit_test(a_row_made_and_deleted_between_two_cuts_leaves_nothing),
         cmocka_unit_test(a_bounded_walk_pauses_among_deleted_rows),
         cmocka_unit_test(a_bounded_walk_does_not_pass_the_same_tombstones_at_each_pause),
+        cmocka_unit_test(walks_of_keys_do_not_pass_the_same_tombstones_in_each),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

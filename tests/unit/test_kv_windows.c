@@ -106,7 +106,9 @@ static void walk_by_chance(struct world *w, struct prng *chance)
     for (uint32_t n = 0; n < ARRAY_COUNT(pairs); n++) {
         const struct kv_range range =
             n == 0 ? all_keys() : (struct kv_range){key_of(from), key_of(from + n * n * 150)};
-        pairs[n].windowed = kv_windows_iterate(w->windows, range);
+        const bool is_sparse = n == 2 && from % 2 == 0;
+        pairs[n].windowed =
+            (is_sparse ? kv_windows_iterate_sparse : kv_windows_iterate)(w->windows, range);
         pairs[n].plain = kv_iterate(w->kv, range);
     }
     for (int round = 0; round < 200; round++) {
@@ -229,6 +231,23 @@ static void rows_that_were_walked_are_not_read_again(void **state)
         assert_in_range(kv_windows_bytes(w.windows), 14 * KEYS, 24 * KEYS); /* they were joined */
         end(&w);
     }
+}
+
+static void a_sparse_walk_copies_no_live_rows(void **state)
+{
+    (void)state;
+    struct world w;
+    begin(&w, PLACE_MEM, ROOMY);
+    for (int round = 0; round < 20; round++) {
+        struct kv_iterator *i = kv_windows_iterate_sparse(w.windows, all_keys());
+        uint32_t rows = 0;
+        for (bool is_row = kv_iterator_first(i); is_row; is_row = kv_iterator_next(i))
+            rows++;
+        assert_int_equal(rows, KEYS);
+        kv_iterator_free(i);
+    }
+    assert_int_equal(kv_windows_bytes(w.windows), 0);
+    end(&w);
 }
 
 static void large_rows_are_kept_where_they_displace_nothing(void **state)
@@ -375,6 +394,7 @@ int main(void)
         cmocka_unit_test(seeks_alone_get_windows_only_where_they_come_often),
         cmocka_unit_test(windows_follow_the_head_of_a_queue),
         cmocka_unit_test(rows_that_were_walked_are_not_read_again),
+        cmocka_unit_test(a_sparse_walk_copies_no_live_rows),
         cmocka_unit_test(large_rows_are_kept_where_they_displace_nothing),
         cmocka_unit_test(scans_leave_what_is_in_use_and_new_places_still_get_in),
         cmocka_unit_test(a_step_that_gives_up_ends_the_copy_at_the_last_row),
