@@ -1,5 +1,5 @@
 /* object_random.c -- elements by chance. Large objects are ordered by a keyed hash and have no
- * index, so a draw begins at a random hash. All nodes and versions must draw alike. */
+ * index, so a draw begins at a random hash. For a write all nodes and versions must draw alike. */
 
 #include "keyspace/object_rows.h"
 
@@ -11,6 +11,8 @@
 /* With fewer, or more of them taken, a set that is popped gets holes that skew single draws. */
 #define SAMPLE_ELEMENTS 64
 #define SAMPLE_ONE_OF 8
+#define HOLE_ELEMENTS 16 /* hashes for so many are empty by chance once in e^16 draws */
+#define HOLE_TRIES 32    /* each halves what is unknown of a hole, on average */
 
 /* To the steps-th element from here; behind the last comes the first. */
 static void go_round(struct object_cursor *cursor, uint64_t steps, struct bytes *subkey,
@@ -31,6 +33,23 @@ static void go_round(struct object_cursor *cursor, uint64_t steps, struct bytes 
     }
 }
 
+/* To the first element from a hash on. SSCAN with SREM leaves a hole, all of whose hashes would lead
+ * to the same few elements: then another hash is drawn, outside of what is known of that hole. */
+static void seek_outside_holes(struct object *o, struct object_cursor *cursor, uint8_t space,
+                               uint64_t from, struct prng *chance, struct bytes *subkey,
+                               struct bytes *value)
+{
+    for (int tries = 1;; tries++) {
+        object_seek_hash(o, cursor, space, from);
+        go_round(cursor, 1, subkey, value);
+        const uint64_t first = object_cursor_hash(cursor), hole = (first - from) % HASHES;
+        if (hole <= HASHES * HOLE_ELEMENTS / o->count || tries == HOLE_TRIES)
+            return;
+        object_cursor_close(cursor);
+        from = (first + prng_below(chance, HASHES - hole)) % HASHES;
+    }
+}
+
 /* Keeps an element in the object's memory. */
 static void keep(struct object *o, struct bytes *subkey, struct bytes *value)
 {
@@ -47,12 +66,17 @@ void object_random(struct object *o, uint8_t space, struct prng *chance, struct 
     CHECK(o->count > 0);
     CHECK(space_is_hashed(space));
     const bool counts = object_is_packed(o) || o->count <= COUNTED_MAX;
+    const uint64_t from = counts ? 0 : prng_below(chance, HASHES);
+    uint64_t steps = 1 + prng_below(chance, counts ? o->count : RANDOM_AFTER_SEEK);
     struct object_cursor cursor;
-    if (counts)
+    if (counts) {
         object_seek(o, &cursor, space, BYTES_NONE, FORWARD);
-    else
-        object_seek_hash(o, &cursor, space, prng_below(chance, HASHES));
-    const uint64_t steps = 1 + prng_below(chance, counts ? o->count : RANDOM_AFTER_SEEK);
+    } else if (keyspace_is_read_only(o->keyspace)) {
+        seek_outside_holes(o, &cursor, space, from, chance, subkey, value);
+        steps--;
+    } else {
+        object_seek_hash(o, &cursor, space, from);
+    }
     go_round(&cursor, steps, subkey, value);
     keep(o, subkey, value);
     object_cursor_close(&cursor);

@@ -174,6 +174,39 @@ static void random_elements_are_drawn_evenly(void **state)
     }
 }
 
+/* Of 6000 members, those that the first steps of a scan give have gone. */
+static void check_drained(int gone, uint32_t popped_sum)
+{
+    struct world w;
+    int is_gone[NUMBERS_MAX] = {0}, seen[NUMBERS_MAX] = {0}, left = 0;
+    uint32_t sum = 0;
+    world_open(&w, CACHE_BYTES);
+    add_numbers(&w, "sadd", "k", 0, NUMBERS_MAX);
+    count_numbers(run(&w, "sscan k 0 count %d", gone), is_gone);
+    for (int n = 0; n < NUMBERS_MAX; n++)
+        if (is_gone[n] != 0)
+            run(&w, "srem k m%d", n);
+    const int total = count_numbers(run(&w, "srandmember k -%d", 20 * (NUMBERS_MAX - gone)), seen);
+    for (int n = 0; n < NUMBERS_MAX; n++)
+        if (is_gone[n] == 0)
+            seen[left++] = seen[n];
+    assert_int_equal(left, NUMBERS_MAX - gone);
+    assert_in_range((uint64_t)chi_square(seen, left, total), 0, 3 * left);
+    prng_seed(&w.chance, 1);
+    for (int i = 0; i < 20; i++)
+        sum = crc32c(sum, run(&w, "spop k"));
+    assert_int_equal(sum, popped_sum);
+    world_close(&w);
+}
+
+/* The sums are of d3d6e79: writes draw as before. */
+static void reads_draw_evenly_from_a_set_that_a_scan_has_drained(void **state)
+{
+    (void)state;
+    check_drained(600, 1442228549);
+    check_drained(4800, 168131890);
+}
+
 static void samples_are_even(void **state)
 {
     (void)state;
@@ -527,6 +560,7 @@ int main(void)
         cmocka_unit_test(sscan_gives_what_stays_once),
         cmocka_unit_test(scans_end_behind_the_last_cursor),
         cmocka_unit_test(random_elements_are_drawn_evenly),
+        cmocka_unit_test(reads_draw_evenly_from_a_set_that_a_scan_has_drained),
         cmocka_unit_test(samples_are_even),
         cmocka_unit_test(counted_draws_are_different_members),
         cmocka_unit_test(negative_counts_have_a_limit),
