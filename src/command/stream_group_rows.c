@@ -2,7 +2,6 @@
 
 #include "base/panic.h"
 #include "command/stream_numbers.h"
-#include "keyspace/object_run.h"
 #include "keyspace/object_span.h"
 
 #define CONSUMER_SIZE 16
@@ -118,20 +117,9 @@ static uint64_t delete_numbered(struct stream *s, uint8_t space, uint64_t number
     struct object_cursor cursor;
     struct bytes subkey, value;
     uint64_t count = 0;
-    struct object_run run = {0};
     object_seek(&s->object, &cursor, space, bytes_of(key, put_number(key, number)), FORWARD);
-    do {
-        object_run_reset(&run);
-        while (object_next(&cursor, &subkey, &value) && has_number(subkey, number) &&
-               object_run_add(&run, &s->object, space, subkey))
-            ;
-        for (uint32_t i = 0; i < run.count; i++) {
-            const bool was_there = object_del(&s->object, space, object_run_at(&run, i));
-            CHECK(was_there);
-        }
-        count += run.count;
-    } while (run.count == OBJECT_RUN_MAX);
-    object_run_clear(&run);
+    for (; object_next(&cursor, &subkey, &value) && has_number(subkey, number); count++)
+        object_del_known(&s->object, space, subkey, value);
     object_cursor_close(&cursor);
     return count;
 }

@@ -295,7 +295,7 @@ static void delete_all(struct stream *s, uint8_t space, struct bytes from)
     struct bytes subkey, value;
     object_seek(&s->object, &cursor, space, from, FORWARD);
     while (object_next(&cursor, &subkey, &value))
-        object_del(&s->object, space, subkey);
+        object_del_known(&s->object, space, subkey, value);
     object_cursor_close(&cursor);
 }
 
