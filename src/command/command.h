@@ -119,6 +119,7 @@ struct exec {
     bool is_taken;                   /* it was long: the rest of this run is of no matter */
     bool is_in_worker;               /* this is that run, */
     uint64_t worker_us, worker_size; /* which has taken so long, for a reply of so many bytes */
+    uint64_t kept;                   /* there: long_read_keep() */
     struct rehearsal *rehearsal;     /* this run is one (rehearsal.h); or NULL */
     struct acl *acl;                 /* all users (acl_user.h); NULL: nobody asks for rights */
 };

@@ -173,9 +173,30 @@ static void debug_digest(struct exec *x)
     reply_digest(x, &all);
 }
 
+static uint64_t rows_of(const struct object *o)
+{
+    return o->type == TYPE_STRING ? 0 : o->count;
+}
+
+static bool are_values_long(struct exec *x)
+{
+    uint64_t rows = 0, bytes = 0;
+    for (uint32_t i = 2; i < x->arg_count && x->long_rows > 0; i++) {
+        struct object o;
+        if (object_open(x->keyspace, x->db, x->args[i], &o)) {
+            rows += rows_of(&o);
+            bytes += o.size_bytes;
+        }
+        object_close(&o);
+    }
+    return long_read_takes_named(x, rows, bytes, x->args + 2, x->arg_count - 2);
+}
+
 /* DEBUG DIGEST-VALUE key ...: equal values have equal digests, whatever their names */
 static void debug_digest_value(struct exec *x)
 {
+    if (are_values_long(x))
+        return;
     reply_array(x, x->arg_count - 2);
     for (uint32_t i = 2; i < x->arg_count; i++) {
         struct digest d = {{0}};
@@ -218,12 +239,15 @@ static void debug_object(struct exec *x)
     struct object o;
     if (!object_open_due(x->keyspace, x->db, x->args[2], &o)) {
         reply_no_such_key(x);
+    } else if (long_read_takes_named(x, rows_of(&o), o.size_bytes, x->args + 2, 1)) {
+        long_read_keep(x, object_use(&o, ACCESS_TIME));
     } else {
+        const uint64_t idle_s = x->is_in_worker ? x->kept : object_use(&o, ACCESS_TIME);
         char text[160];
         snprintf(text, sizeof(text),
                  "Value at:0x0 refcount:1 encoding:%s serializedlength:%zu lru:0 "
                  "lru_seconds_idle:%" PRIu64,
-                 encoding_told(x, &o), serialized_length(x, &o), object_use(&o, ACCESS_TIME));
+                 encoding_told(x, &o), serialized_length(x, &o), idle_s);
         reply_simple(x, text);
     }
     object_close(&o);

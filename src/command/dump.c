@@ -24,13 +24,19 @@
 
 /* --- DUMP ------------------------------------------------------------------------------------- */
 
+static bool is_long_dump(struct exec *x, const struct object *o)
+{
+    return o->type == TYPE_STRING ? long_read_takes_part(x, o, o->count)
+                                  : long_read_takes(x, o->count, o->size_bytes);
+}
+
 /* DUMP key */
 static void dump(struct exec *x)
 {
     struct object o;
     if (!open_key_or_null(x, 1, TYPE_NONE, &o))
         return;
-    if (room_has(x, o.size_bytes) && reply_is_wanted(x) && !long_read_takes_part(x, &o, o.count)) {
+    if (room_has(x, o.size_bytes) && reply_is_wanted(x) && !is_long_dump(x, &o)) {
         struct buf payload = {0};
         rdb_write(&o, x->settings, x->level >= RDB_LEVEL_TIMED, &payload);
         reply_paid(x, buf_bytes(&payload));

@@ -112,7 +112,8 @@ static bool add_part(struct exec *x, uint64_t work, struct view *view)
     return x->is_taken = true;
 }
 
-bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
+bool long_read_takes_named(struct exec *x, uint64_t rows, uint64_t bytes, const struct bytes *names,
+                           size_t count)
 {
     const uint64_t work = long_read_work_of(rows, bytes);
     if (x->is_taken || !is_long(x, work) || waits_for_room(x, work))
@@ -122,7 +123,15 @@ bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
     if (x->in_script)
         return add_part(x, work, view_open_state(x->keyspace));
     const bool is_in_memory = cache_has_all(keyspace_cache(x->keyspace));
-    return add_part(x, work, view_of_keys(x, DIRTY_ROWS + (is_in_memory ? rows : work) / 2));
+    const size_t dirty_max = DIRTY_ROWS + (is_in_memory ? rows : work) / 2;
+    return add_part(x, work,
+                    names == NULL ? view_of_keys(x, dirty_max)
+                                  : view_open(x->keyspace, x->db, names, count, dirty_max));
+}
+
+bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes)
+{
+    return long_read_takes_named(x, rows, bytes, NULL, 0);
 }
 
 bool long_read_takes_lookups(struct exec *x, uint64_t rows, uint64_t bytes)
@@ -255,6 +264,12 @@ void long_read_set_run(struct exec *x, void (*run)(struct exec *x))
 {
     if (x->long_read != NULL)
         x->long_read->parts[x->long_read->count - 1]->run = run;
+}
+
+void long_read_keep(struct exec *x, uint64_t number)
+{
+    if (x->long_read != NULL)
+        x->long_read->parts[x->long_read->count - 1]->exec.kept = number;
 }
 
 uint64_t long_read_rows_of_state(const struct exec *x)

@@ -44,10 +44,14 @@ static inline enum long_kind long_kind_of(bool is_script, uint64_t work, uint64_
  * true: a worker takes over. The command ends, and what it has replied is dropped; it is told the
  * same if it asks again. */
 bool long_read_takes(struct exec *x, uint64_t rows, uint64_t bytes);
+/* The same for a command whose row in the table does not say that these are its keys. */
+bool long_read_takes_named(struct exec *x, uint64_t rows, uint64_t bytes, const struct bytes *names,
+                           size_t count);
 /* The same for rows that are looked up one by one. That is faster in the data loop while its cache
  * holds the whole state. */
 bool long_read_takes_lookups(struct exec *x, uint64_t rows, uint64_t bytes);
-/* The same for count elements of o, or bytes of a string. */
+/* The same for count elements of o, or bytes of a string. Not for a stream, whose size includes
+ * what is pending. */
 bool long_read_takes_part(struct exec *x, const struct object *o, uint64_t count);
 /* The same for a walk over count keys of the database. */
 bool long_read_takes_keys(struct exec *x, uint64_t count);
@@ -81,6 +85,8 @@ bool lookups_go_on(struct exec *x, struct lookups *l);
 
 /* After it was taken, for a command that the host answers: what the worker runs in its place. */
 void long_read_set_run(struct exec *x, void (*run)(struct exec *x));
+/* After it was taken: what only the data loop knows, for x->kept in the worker. */
+void long_read_keep(struct exec *x, uint64_t number);
 
 /* From so many rows on x is worth a view of the whole state. */
 uint64_t long_read_rows_of_state(const struct exec *x);

@@ -592,12 +592,21 @@ void reply_stream_fields(struct exec *x, struct bytes value)
     CHECK(!r.failed);
 }
 
+/* As long_read_takes_rest(), by the bytes of the count entries that a walk has come over. */
+static bool is_rest_taken(struct exec *x, const struct stream *s, uint64_t count, uint64_t bytes)
+{
+    if (count == 0 || (count & (count - 1)) != 0)
+        return false;
+    const uint64_t rows = MIN(2 * count, object_count(&s->object));
+    return long_read_takes(x, rows, bytes / count * rows);
+}
+
 void reply_stream_range(struct exec *x, struct stream *s, const struct stream_range *range)
 {
     uint8_t key[STREAM_ID_SIZE];
     struct object_cursor cursor;
     struct bytes subkey, value;
-    uint64_t count = 0;
+    uint64_t count = 0, bytes = 0;
     struct stream_id from = stream_id_max(range->start, s->first);
     if (range->reversed)
         from = stream_id_compare(range->end, s->last) < 0 ? range->end : s->last;
@@ -607,9 +616,10 @@ void reply_stream_range(struct exec *x, struct stream *s, const struct stream_ra
     while ((range->count == 0 || count < range->count) && object_next(&cursor, &subkey, &value)) {
         const struct stream_id id = stream_id_decode(subkey);
         if (stream_id_compare(id, range->start) < 0 || stream_id_compare(id, range->end) > 0 ||
-            long_read_takes_rest(x, &s->object, count))
+            is_rest_taken(x, s, count, bytes))
             break;
         reply_stream_entry(x, id, value);
+        bytes += subkey.size + value.size;
         count++;
     }
     object_cursor_close(&cursor);

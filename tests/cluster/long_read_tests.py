@@ -24,7 +24,8 @@ READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 
          "GEOSEARCH places FROMLONLAT 10 5 BYRADIUS 5000 km ASC COUNT 9", "GEORADIUS places 10 5 5000 km WITHDIST",
          "ARGETRANGE array 0 50000", "ARSCAN array 0 50000", "AROP array 0 50000 SUM", "ARGREP array - + EXACT 19999",
          "XPENDING stream g IDLE 99999999 - + 1", "SORT list BY key:* DESC LIMIT 0 9 GET # GET key:*",
-         "SORT_RO zset BY nosort GET #", "DIGEST string", "LCS string new IDX", "DEBUG DIGEST"]
+         "SORT_RO zset BY nosort GET #", "DIGEST string", "LCS string new IDX", "DEBUG DIGEST",
+         "DEBUG DIGEST-VALUE new hash none string"]
 
 
 def worker_ns(node: Node, workers: tuple[str, ...] = ("long", "huge")) -> int:
@@ -84,6 +85,13 @@ def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
         before = worker_ns(node)
         groups = client.call("XINFO", "STREAM", "stream", "FULL", "COUNT", 0)[-1]
         assert worker_ns(node) > before and len(groups[0][groups[0].index(b"pending") + 1]) == COUNT - 1
+        dump, _ = send_at_once(client, "MULTI, DUMP zset, CLIENT GETNAME, EXEC")[-1]
+        client.call("RESTORE", "idle", 0, dump, "IDLETIME", 5000)
+        client.call("SAVE")
+        before = worker_ns(node)
+        facts = dict(fact.split(b":") for fact in client.call("DEBUG", "OBJECT", "idle").split()[1:])
+        assert worker_ns(node) > before and int(facts[b"serializedlength"]) == len(dump) - 11, facts
+        assert 5000 <= int(facts[b"lru_seconds_idle"]) < 5600, facts
         cluster.check_logs()
 
 

@@ -379,6 +379,30 @@ static void a_worker_digests_the_state_of_its_moment(void **state)
     end(&w, r, 2);
 }
 
+static void pending_entries_make_a_dump_long_and_no_range(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[2] = {{.slot.owner = "x"}, {.slot.owner = "y"}};
+    begin(&w);
+    for (int i = 0; i < 1000; i++)
+        sw_write(&w, NULL, "XADD s * f v");
+    sw_write(&w, NULL, "XGROUP CREATE s g 0");
+    sw_write(&w, NULL, "XREADGROUP GROUP g c STREAMS s >");
+    sw_write(&w, NULL, "XTRIM s MAXLEN 3");
+    sw_write(&w, NULL, "COPY s empty");
+    sw_write(&w, NULL, "XTRIM empty MAXLEN 0");
+    forget_rows(&w);
+    sw_read(&w, &r[0], "XRANGE s - +");
+    sw_read(&w, &r[1], "DUMP empty");
+    run_readers(&w);
+    assert_true(r[0].done);
+    assert_false(r[1].done);
+    fetch_all(&w);
+    assert_true(r[1].reply.size > (size_t)1000 * 16);
+    end(&w, r, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -395,6 +419,7 @@ int main(void)
         cmocka_unit_test(a_worker_reads_the_old_value_of_a_write),
         cmocka_unit_test(lcs_reads_long_strings_in_a_worker_and_none_that_it_refuses),
         cmocka_unit_test(a_worker_digests_the_state_of_its_moment),
+        cmocka_unit_test(pending_entries_make_a_dump_long_and_no_range),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
