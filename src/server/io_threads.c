@@ -225,7 +225,7 @@ static void read_input(struct io_thread *t, struct io_link *l)
         buf_append(&l->in, t->buffer, (size_t)got);
     l->is_readable = l->is_ending || l->socket.tls != NULL || (size_t)got == sizeof(t->buffer);
     atomic_store(&l->input, l->is_readable ? BUFFER_AWAITED : BUFFER_HERE);
-    note(&t->telling, l, got > 0 ? IO_INPUT : IO_INPUT | IO_HUNG_UP);
+    note(&t->telling, l, got > 0 && !l->is_ending ? IO_INPUT : IO_INPUT | IO_HUNG_UP);
 }
 
 /* Closing would not do: a child process has the socket too, until its exec. */

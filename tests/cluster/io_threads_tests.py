@@ -317,6 +317,24 @@ def a_node_that_stops_waits_for_late_replies_at_a_thread() -> None:
         assert node.process.wait(patience(10)) == 0
 
 
+def a_waiting_client_whose_end_comes_with_bytes_is_gone() -> None:
+    """So much is behind its BLPOP that the data loop reads no more of it."""
+    with at_a_thread() as (node, connect):
+        client, control = connect(), connect()
+        number = client.call("CLIENT", "ID")
+        client.send("BLPOP", "list", 0)
+        wait_for(lambda: blocked(control) == 1, "it waits")
+        client.socket.sendall(b"\n" * (1 << 16))
+        wait_for(lambda: b" qbuf=65536 " in control.call("CLIENT", "LIST", "ID", number), "that is read ahead")
+        node.pause()
+        os.waitpid(node.process.pid, os.WUNTRACED)
+        client.send("PING")
+        client.close()
+        node.resume()
+        wait_for(lambda: blocked(control) == 0, "its end is noticed", patience(10))
+        assert control.call("RPUSH", "list", "a") == 1 and control.call("LLEN", "list") == 1
+
+
 TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle_of_their_pipelines,
          a_connection_comes_back_while_its_script_is_busy, a_connection_that_ends_on_its_way_back_gets_all_replies,
-         a_node_that_stops_waits_for_late_replies_at_a_thread]
+         a_node_that_stops_waits_for_late_replies_at_a_thread, a_waiting_client_whose_end_comes_with_bytes_is_gone]
