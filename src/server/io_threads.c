@@ -58,6 +58,7 @@ struct io_link {
     unsigned orders; /* for the next hand-over */
     bool has_input;  /* in and end are here */
     bool awaits_room, is_leaving, has_hung_up, has_failed;
+    bool is_unfinished; /* it was closed with bytes to write */
 
     /* of whom has the input */
     struct buf in;
@@ -118,6 +119,7 @@ struct io_threads {
     size_t active;              /* of them: that do */
     uint64_t cpu_us, looked_us; /* of all, at the last look */
     uint64_t clients;           /* of all threads */
+    uint64_t unfinished;        /* of them */
     struct notes taken;
     const void *spared;     /* io_threads_spare() */
     struct io_link *kept;   /* its link, if that has come back */
@@ -572,6 +574,8 @@ static void link_close(struct stream *s)
     struct io_link *l = s->link;
     l->stream = NULL;
     l->owner = NULL;
+    l->is_unfinished = io_link_is_writing(l);
+    l->thread->all->unfinished += l->is_unfinished;
     if (!l->is_leaving)
         order(l, ORDER_CLOSE);
     s->fd = -1;
@@ -648,6 +652,7 @@ static void free_link(struct io_link *l)
     CHECK(l->orders == 0);
     l->thread->figures.clients--;
     l->thread->all->clients--;
+    l->thread->all->unfinished -= l->is_unfinished;
     buf_clear(&l->in);
     buf_clear(&l->out);
     free(l);
@@ -733,6 +738,11 @@ size_t io_link_thread(const struct io_link *l)
 size_t io_threads_count(const struct io_threads *io)
 {
     return io == NULL ? 0 : io->started;
+}
+
+uint64_t io_threads_lingering(const struct io_threads *io)
+{
+    return io == NULL ? 0 : io->unfinished;
 }
 
 void io_thread_figures(const struct io_threads *io, size_t thread, struct io_thread_figures *to)

@@ -86,6 +86,8 @@ struct io_thread_figures {
     uint64_t clients, reads, writes;
 };
 size_t io_threads_count(const struct io_threads *io); /* that were started */
+/* Links that were closed with bytes to write, and still have their sockets. */
+uint64_t io_threads_lingering(const struct io_threads *io);
 void io_thread_figures(const struct io_threads *io, size_t thread, struct io_thread_figures *to);
 
 #endif

@@ -15,6 +15,7 @@
 #include "runtime/loop.h"
 #include "server/certificate_login.h"
 #include "server/handshakes.h"
+#include "server/io_threads.h"
 #include "server/listen.h"
 #include "server/server.h"
 
@@ -76,10 +77,18 @@ static void keep_alive(int fd, int interval_s)
     "do one of the above things in order for the server to start accepting connections from the " \
     "outside.\r\n"
 
+/* A connection that is closed and lingers at an I/O thread is no client, but has a descriptor. */
+static uint64_t room_for_clients(const struct server *s)
+{
+    const uint64_t lingering = MIN(io_threads_lingering(s->io), s->descriptors.clients);
+    const uint64_t max = MIN((uint64_t)s->config.maxclients, s->descriptors.clients - lingering);
+    return max - MIN(max, s->conn_count);
+}
+
 static void admit(struct server *s, struct stream *stream, const struct sockaddr_storage *address,
                   bool is_sentinel_port)
 {
-    if (s->conn_count >= (uint64_t)s->config.maxclients) {
+    if (room_for_clients(s) == 0) {
         turn_away(s, stream, "-ERR max number of clients reached\r\n");
         return;
     }
@@ -153,7 +162,6 @@ static void accept_some(struct listener *l, size_t which)
 static void admit_secured(struct listener *l)
 {
     const struct server *s = l->server;
-    const uint64_t max = (uint64_t)s->config.maxclients;
     struct stream stream;
     for (int i = 0; i < ACCEPTS_PER_TURN && handshakes_take(l->handshakes, &stream); i++) {
         struct sockaddr_storage address;
@@ -164,7 +172,7 @@ static void admit_secured(struct listener *l)
             stream_close(&stream); /* it has gone meanwhile */
     }
     handshakes_set_busy(l->handshakes, s->io_load.percent >= BUSY_PERCENT);
-    handshakes_set_room(l->handshakes, max - MIN(max, s->conn_count));
+    handshakes_set_room(l->handshakes, room_for_clients(s));
 }
 
 void listener_turn(struct listener *l)

@@ -247,7 +247,7 @@ def connections_move_in_the_middle_of_their_pipelines() -> None:
 
 
 @contextlib.contextmanager
-def at_a_thread() -> Iterator[tuple[Node, Callable[[], Client]]]:
+def at_a_thread(*more: str, wrapper: Sequence[str] = ()) -> Iterator[tuple[Node, Callable[[], Client]]]:
     """Over a Unix socket, which takes some 200 KB and then nothing more."""
     options = ["--io-threads", "2", "--io-threads-load", "0", "--busy-reply-threshold", "1"]
     with Cluster(1, namespaces=False, options=options) as cluster:
@@ -258,7 +258,7 @@ def at_a_thread() -> Iterator[tuple[Node, Callable[[], Client]]]:
             connection.settimeout(patience(10))
             connection.connect(path)
             return client_over(connection)
-        node.options = ["--unixsocket", path]
+        node.options, node.wrapper = ["--unixsocket", path, *more], list(wrapper)
         cluster.form()
         wait_for(lambda: b"io-thread=1" in node.call("CLIENT", "INFO"), "connections move to the thread")
         yield node, connect
@@ -335,6 +335,32 @@ def a_waiting_client_whose_end_comes_with_bytes_is_gone() -> None:
         assert control.call("RPUSH", "list", "a") == 1 and control.call("LLEN", "list") == 1
 
 
+def a_closed_connection_that_lingers_has_a_client_s_descriptor() -> None:
+    """A flush that finds none left ends the node."""
+    with at_a_thread("--maxclients", "20", wrapper=["prlimit", "--nofile=256"]) as (node, connect):
+        control, clients = connect(), []
+
+        def is_let_in() -> bool:
+            clients.append(connect())
+            with contextlib.suppress(ReplyError, OSError):
+                return clients[-1].call("PING") == b"PONG"
+            return False
+        control.call("SET", "large", os.urandom(1 << 20))
+        while is_let_in():
+            assert len(clients) < 200, "sockets without a bound"
+            number = clients[-1].call("CLIENT", "ID")
+            clients[-1].send("GET", "large")
+            clients[-1].socket.recv(1)
+            for _ in range(10):  # turns in which the socket fills
+                control.call("PING")
+            assert control.call("CLIENT", "KILL", "ID", number) == 1
+        assert control.call("SAVE") == b"OK"
+        for client in clients:
+            client.close()
+        wait_for(is_let_in, "the descriptors come back")
+
+
 TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle_of_their_pipelines,
          a_connection_comes_back_while_its_script_is_busy, a_connection_that_ends_on_its_way_back_gets_all_replies,
-         a_node_that_stops_waits_for_late_replies_at_a_thread, a_waiting_client_whose_end_comes_with_bytes_is_gone]
+         a_node_that_stops_waits_for_late_replies_at_a_thread, a_waiting_client_whose_end_comes_with_bytes_is_gone,
+         a_closed_connection_that_lingers_has_a_client_s_descriptor]
