@@ -70,6 +70,8 @@ void conn_socket_close(struct conn *c)
 {
     event_del(&c->read_event);
     event_del(&c->write_event);
+    if (c->stream.link != NULL && conn_delays_stop(c))
+        io_link_delay_stop(c->stream.link);
     stream_close(&c->stream);
 }
 

@@ -59,6 +59,7 @@ struct io_link {
     bool has_input;  /* in and end are here */
     bool awaits_room, is_leaving, has_hung_up, has_failed;
     bool is_unfinished; /* it was closed with bytes to write */
+    bool delays_stop;
 
     /* of whom has the input */
     struct buf in;
@@ -120,6 +121,7 @@ struct io_threads {
     uint64_t cpu_us, looked_us; /* of all, at the last look */
     uint64_t clients;           /* of all threads */
     uint64_t unfinished;        /* of them */
+    uint64_t delaying;          /* io_link_delay_stop() */
     struct notes taken;
     const void *spared;     /* io_threads_spare() */
     struct io_link *kept;   /* its link, if that has come back */
@@ -637,6 +639,17 @@ bool io_link_is_writing(const struct io_link *l)
     return (l->orders & ORDER_WRITE) != 0 || !has_output(l);
 }
 
+void io_link_delay_stop(struct io_link *l)
+{
+    l->thread->all->delaying += !l->delays_stop;
+    l->delays_stop = true;
+}
+
+bool io_threads_delay_stop(const struct io_threads *io)
+{
+    return io->delaying > 0;
+}
+
 bool io_link_has_hung_up(const struct io_link *l)
 {
     return l->has_hung_up;
@@ -653,6 +666,7 @@ static void free_link(struct io_link *l)
     l->thread->figures.clients--;
     l->thread->all->clients--;
     l->thread->all->unfinished -= l->is_unfinished;
+    l->thread->all->delaying -= l->delays_stop;
     buf_clear(&l->in);
     buf_clear(&l->out);
     free(l);

@@ -78,6 +78,9 @@ bool io_link_is_misplaced(const struct io_link *l); /* its thread is to have few
 /* Where a write found no room: IO_ROOM comes. false: there is room by now. */
 bool io_link_await(struct io_link *l);
 bool io_link_is_writing(const struct io_link *l); /* it has bytes that the socket has not taken */
+/* Before it is closed: io_threads_delay_stop() holds until it has written all, or given up. */
+void io_link_delay_stop(struct io_link *l);
+bool io_threads_delay_stop(const struct io_threads *io);
 bool io_link_has_hung_up(const struct io_link *l);
 bool io_link_has_failed(const struct io_link *l);
 size_t io_link_thread(const struct io_link *l); /* from 1 on */

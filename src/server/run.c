@@ -211,7 +211,7 @@ static bool owes_replies(const struct server *s)
     for (struct queue_node *n = queue_first(&s->conns); n != NULL; n = queue_next(&s->conns, n))
         if (conn_delays_stop(container_of(n, struct conn, node)))
             return true;
-    return false;
+    return io_threads_delay_stop(s->io); /* of connections that are closed */
 }
 
 static void end_in_order(struct server *s)

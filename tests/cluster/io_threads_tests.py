@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import socket
 import ssl
 import struct
@@ -297,7 +298,7 @@ def a_connection_that_ends_on_its_way_back_gets_all_replies() -> None:
             assert client.receive() == value[:size] and client.socket.recv(1) == b""
 
 
-def a_node_that_stops_waits_for_late_replies_at_a_thread() -> None:
+def stop_behind_late_replies(has_finished: bool) -> None:
     """Each is the only copy of its value. Of some the socket is full, and the thread has the end."""
     with at_a_thread() as (node, connect):
         value = os.urandom(5 << 20)
@@ -308,7 +309,10 @@ def a_node_that_stops_waits_for_late_replies_at_a_thread() -> None:
         for size, client in clients.items():
             number = client.call("CLIENT", "ID")
             client.send("GETDEL", size)
-            while len(client.buffer) < size - 600000 or b" obl=0 " not in node.call("CLIENT", "LIST", "ID", number):
+            client.buffer += client.socket.recv(1)
+            if has_finished:
+                client.socket.shutdown(socket.SHUT_WR)
+            while len(client.buffer) < size - 600000 or re.search(rb" obl=[1-9]", node.call("CLIENT", "LIST", "ID", number)):
                 client.buffer += client.socket.recv(1 << 14)
         node.process.terminate()
         time.sleep(1)
@@ -360,7 +364,16 @@ def a_closed_connection_that_lingers_has_a_client_s_descriptor() -> None:
         wait_for(is_let_in, "the descriptors come back")
 
 
+def a_node_that_stops_waits_for_late_replies_at_a_thread() -> None:
+    stop_behind_late_replies(has_finished=False)
+
+
+def a_node_that_stops_waits_for_late_replies_of_closed_connections() -> None:
+    stop_behind_late_replies(has_finished=True)
+
+
 TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle_of_their_pipelines,
          a_connection_comes_back_while_its_script_is_busy, a_connection_that_ends_on_its_way_back_gets_all_replies,
          a_node_that_stops_waits_for_late_replies_at_a_thread, a_waiting_client_whose_end_comes_with_bytes_is_gone,
-         a_closed_connection_that_lingers_has_a_client_s_descriptor]
+         a_closed_connection_that_lingers_has_a_client_s_descriptor,
+         a_node_that_stops_waits_for_late_replies_of_closed_connections]
