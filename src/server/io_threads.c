@@ -253,6 +253,8 @@ static void forget(struct io_thread *t, struct io_link *l)
 static void linger(struct io_thread *t, struct io_link *l)
 {
     const uint64_t now_us = clock_boot_us();
+    if (l->writes && l->linger_until_us != 0 && now_us >= l->linger_until_us)
+        write_output(t, l); /* the kernel tells of room only when there is much of it */
     if (!l->writes || atomic_load(&t->ends) ||
         (l->linger_until_us != 0 && now_us >= l->linger_until_us)) {
         forget(t, l);

@@ -372,8 +372,27 @@ def a_node_that_stops_waits_for_late_replies_of_closed_connections() -> None:
     stop_behind_late_replies(has_finished=True)
 
 
+def a_closed_connection_lingers_while_its_client_reads_slowly() -> None:
+    """Too little in ten seconds for the kernel to tell of room. Of some the thread has the end."""
+    with at_a_thread() as (node, connect):
+        value = os.urandom(1 << 19)
+        clients = {size: connect() for size in range(1 << 17, len(value), 1 << 14)}
+        node.call("SET", "value", value)
+        for size, client in clients.items():
+            client.send("GETRANGE", "value", 0, size - 1)
+            client.socket.shutdown(socket.SHUT_WR)
+        time.sleep(1)
+        for client in clients.values():
+            while len(client.buffer) < 80000:
+                client.buffer += client.socket.recv(1 << 14)
+        time.sleep(10)
+        for size, client in clients.items():
+            assert client.receive() == value[:size] and client.socket.recv(1) == b""
+
+
 TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle_of_their_pipelines,
          a_connection_comes_back_while_its_script_is_busy, a_connection_that_ends_on_its_way_back_gets_all_replies,
          a_node_that_stops_waits_for_late_replies_at_a_thread, a_waiting_client_whose_end_comes_with_bytes_is_gone,
          a_closed_connection_that_lingers_has_a_client_s_descriptor,
-         a_node_that_stops_waits_for_late_replies_of_closed_connections]
+         a_node_that_stops_waits_for_late_replies_of_closed_connections,
+         a_closed_connection_lingers_while_its_client_reads_slowly]
