@@ -61,6 +61,8 @@ bool server_poll_script(struct server *s, const struct exec *x, bool may_end)
     s->now_us = now_us;
     s->now_ms = clock_wall_ms();
     serve_others(s);
+    run_heed_signals(s);
+    s->busy.kill = s->busy.kill || (s->is_stopping && may_end); /* a read has no budget */
     return s->busy.kill;
 }
 

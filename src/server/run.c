@@ -64,6 +64,12 @@ static bool is_to_end(const struct server *s)
     return signals_seen > 0 || node_is_outdated(s->node);
 }
 
+void run_heed_signals(struct server *s)
+{
+    if (is_to_end(s))
+        server_stop(s);
+}
+
 /* --- a step ----------------------------------------------------------------------------------- */
 
 static bool clients_only_write(const struct server *s)
@@ -168,8 +174,7 @@ static void stand_in_step(void *context)
         loop_nap(STOP_LOOK_US);
         return;
     }
-    if (is_to_end(s))
-        server_stop(s);
+    run_heed_signals(s);
     step(s);
 }
 

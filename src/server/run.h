@@ -30,6 +30,8 @@ struct run {
 
 void run_open(struct server *s); /* by the main thread, when s->loop is there */
 void run_close(struct server *s);
+/* For who keeps the main thread from its next step: the stop begins, if one is due. */
+void run_heed_signals(struct server *s);
 
 /* Processor time of the data loop, whoever turned it; by any thread. */
 static inline uint64_t run_cpu_us(const struct run *r)

@@ -9,6 +9,7 @@ from import_tests import Source, sources
 
 SOON = ["--busy-reply-threshold", "1"]
 SPIN = "for i = 1, 3e7 do end "
+ENDLESS = "while true do end"
 
 
 def is_busy(client: Client) -> bool:
@@ -128,5 +129,22 @@ def messages_keep_their_order_around_a_read_that_waits() -> None:
             assert list(map(int, re.findall(rb"<(\d+)>", got))) == list(range(count))
 
 
+def a_stop_ends_a_busy_script_that_reads() -> None:
+    with Cluster(1, namespaces=False, options=SOON) as cluster:
+        node = cluster.nodes[0]
+        for by_signal in (False, True):
+            cluster.form()
+            caller, other = Client(node.address), Client(node.address)
+            caller.send("EVAL_RO", ENDLESS, 0)
+            await_busy(other)
+            if by_signal:
+                node.process.terminate()
+            else:
+                other.send("SHUTDOWN", "NOSAVE")
+            assert node.process.wait(patience(10)) == 0
+        cluster.check_logs()
+
+
 TESTS = [a_busy_script_may_meet_a_key_that_is_due, a_busy_script_keeps_its_client_s_caching,
-         the_stream_of_a_source_waits_for_a_busy_script, messages_keep_their_order_around_a_read_that_waits]
+         the_stream_of_a_source_waits_for_a_busy_script, messages_keep_their_order_around_a_read_that_waits,
+         a_stop_ends_a_busy_script_that_reads]

@@ -341,6 +341,11 @@ void server_stop(struct server *s)
     s->is_stopping = true;
 }
 
+void run_heed_signals(struct server *s)
+{
+    (void)s;
+}
+
 bool shard_unblock_read(struct shard *s, struct reply_slot *slot, bool with_error)
 {
     (void)s;
