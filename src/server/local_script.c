@@ -15,6 +15,7 @@
 #include "server/dispatch.h"
 #include "server/io_threads.h"
 #include "server/listener.h"
+#include "server/pause.h"
 
 #define LOOK_US 1000 /* between two looks at the sockets */
 
@@ -36,6 +37,7 @@ static void serve_others(struct server *s)
     const struct buf discard = s->discard; /* may have half of the caller's reply */
     buf_init(&s->discard);
     loop_wait(s->loop, 0);
+    pause_turn(s);
     listener_turn(s->listener); /* who wants to end it may have to connect first */
     io_threads_spare(s->io, s->busy.caller); /* what its link has not sent would move its reply */
     conns_turn(s);

@@ -145,6 +145,20 @@ def a_stop_ends_a_busy_script_that_reads() -> None:
         cluster.check_logs()
 
 
+def a_pause_ends_while_a_script_is_busy() -> None:
+    """It holds SCRIPT KILL back."""
+    with Cluster(1, namespaces=False, options=[*SOON, "--script-instructions-max", "1000000000000"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        caller, other = Client(node.address), Client(node.address, patience(10))
+        for words in (["MULTI"], ["CLIENT", "PAUSE", 100], ["EVAL", ENDLESS, 0]):
+            caller.call(*words)
+        caller.send("EXEC")
+        await_busy(other)
+        other.send("SCRIPT", "KILL")
+        assert bytes_until(other, b"\r\n").startswith(b"-UNKILLABLE")
+
+
 TESTS = [a_busy_script_may_meet_a_key_that_is_due, a_busy_script_keeps_its_client_s_caching,
          the_stream_of_a_source_waits_for_a_busy_script, messages_keep_their_order_around_a_read_that_waits,
-         a_stop_ends_a_busy_script_that_reads]
+         a_stop_ends_a_busy_script_that_reads, a_pause_ends_while_a_script_is_busy]
