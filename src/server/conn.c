@@ -454,9 +454,16 @@ static bool conn_turn(struct conn *c)
     return more;
 }
 
+/* BUSY would end a MIGRATE between the copy of its keys and their deletion. */
+static bool waits_for_script(const struct conn *c)
+{
+    const struct conn *caller = c->server->busy.caller;
+    return caller != NULL && (c == caller || c->is_mover);
+}
+
 static void serve(struct conn *c)
 {
-    if (c == c->server->busy.caller || conn_turn(c))
+    if (waits_for_script(c) || conn_turn(c))
         conn_make_ready(c);
 }
 

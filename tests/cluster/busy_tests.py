@@ -159,6 +159,25 @@ def a_pause_ends_while_a_script_is_busy() -> None:
         assert bytes_until(other, b"\r\n").startswith(b"-UNKILLABLE")
 
 
+def a_migrate_under_way_waits_for_a_busy_script() -> None:
+    with Cluster(1, namespaces=False, options=SOON) as cluster, Source(sources()[0]) as target:
+        cluster.form()
+        node = cluster.nodes[0]
+        client, caller, other = (Client(node.address) for _ in range(3))
+        client.call("SET", "key", 1)
+        target.client.call("CLIENT", "PAUSE", 600000, "WRITE")
+        client.send("MIGRATE", *target.address, "key", 0, 600000)
+        wait_until(lambda: b"blocked_clients:1" in target.client.call("INFO", "clients"), "the key is not sent")
+        caller.send("EVAL_RO", ENDLESS, 0)
+        await_busy(other)
+        target.client.call("CLIENT", "UNPAUSE")
+        wait_until(lambda: target.client.call("EXISTS", "key") == 1, "the key does not arrive")
+        time.sleep(0.2)
+        assert other.call("SCRIPT", "KILL") == b"OK"
+        assert client.receive() == b"OK" and client.call("EXISTS", "key") == 0
+
+
 TESTS = [a_busy_script_may_meet_a_key_that_is_due, a_busy_script_keeps_its_client_s_caching,
          the_stream_of_a_source_waits_for_a_busy_script, messages_keep_their_order_around_a_read_that_waits,
-         a_stop_ends_a_busy_script_that_reads, a_pause_ends_while_a_script_is_busy]
+         a_stop_ends_a_busy_script_that_reads, a_pause_ends_while_a_script_is_busy,
+         a_migrate_under_way_waits_for_a_busy_script]
