@@ -17,6 +17,7 @@
 #define KEYS_AT_ONCE 256
 #define BYTES_AT_ONCE ((long long)16 << 20) /* of values that wait for their replies */
 #define TRIES_MAX 8                         /* of a key that is written to each time */
+#define NO_KEY (-2)                         /* as PTTL says it */
 
 struct key {
     const redisReply *name;
@@ -114,6 +115,11 @@ static bool pass_over(struct mover *m, size_t count)
     return right && count == 0;
 }
 
+/* The deadline first, so that settle() sees any change of it; the time left last, since DUMP may
+ * take long. */
+enum question { ASK_DEADLINE, ASK_VALUE, ASK_LEFT };
+static const char *const questions[3] = {"PEXPIRETIME", "DUMP", "PTTL"};
+
 /* The three things that are read of a key; each may be NULL. */
 static bool take_value(struct mover *m, struct key *k, redisReply *said[static 3])
 {
@@ -126,11 +132,11 @@ static bool take_value(struct mover *m, struct key *k, redisReply *said[static 3
     if (k->value != NULL)
         freeReplyObject(k->value);
     k->value = NULL;
-    if (right && said[0]->type == REDIS_REPLY_STRING) {
-        k->value = said[0];
-        k->left_ms = said[1]->integer;
-        k->deadline = said[2]->integer;
-        said[0] = NULL;
+    if (right && said[ASK_VALUE]->type == REDIS_REPLY_STRING && said[ASK_LEFT]->integer != NO_KEY) {
+        k->value = said[ASK_VALUE];
+        k->left_ms = said[ASK_LEFT]->integer;
+        k->deadline = said[ASK_DEADLINE]->integer;
+        said[ASK_VALUE] = NULL;
         m->any = true;
     }
     for (size_t i = 0; i < 3; i++)
@@ -138,8 +144,6 @@ static bool take_value(struct mover *m, struct key *k, redisReply *said[static 3
             freeReplyObject(said[i]);
     return right;
 }
-
-static const char *const questions[3] = {"DUMP", "PTTL", "PEXPIRETIME"};
 
 /* Values and deadlines of one moment: by a transaction for a copy; else the keys are watched, and a
  * change between two of the replies prevents that they are deleted. */
@@ -283,7 +287,7 @@ static bool send_key(struct mover *m, const struct key *k)
     const char *words[] = {"RESTORE", k->name->str, ttl, k->value->str, "REPLACE"};
     const size_t sizes[] = {7, k->name->len,
                             (size_t)snprintf(ttl, sizeof(ttl), "%lld",
-                                             k->deadline < 0  ? 0
+                                             k->left_ms < 0   ? 0
                                              : k->left_ms < 1 ? 1
                                                               : k->left_ms),
                             k->value->len, 7};

@@ -10,6 +10,7 @@ import time
 from avow import Client, Cluster, Node, ReplyError
 from follow_tests import refusal, wait_until
 from import_tests import Source, contents, fill, sources
+from shim import DELAY, READ, BadDisk
 
 PASSWORD = "not-for-the-log"
 DURABLE = ("--appendonly", "yes", "--appendfsync", "always")
@@ -190,6 +191,27 @@ def what_is_written_meanwhile_is_not_lost() -> None:
         cluster.check_equal()
 
 
+def a_key_that_expires_while_it_is_read_is_not_moved() -> None:
+    with Cluster(1, namespaces=False, options=["--cache-size", "4mb"]) as cluster, Source(sources()[0]) as target:
+        node = cluster.nodes[0]
+        disk = BadDisk(node)
+        cluster.form()
+        for _ in range(20):
+            node.call("RPUSH", "list", *(os.urandom(300) for _ in range(1000)))
+        assert node.terminate() == 0
+        node.start()
+        cluster.wait_writable()
+        node.call("EXPIRE", "list", 1000)
+        disk.set(DELAY, READ, "state/", 20)
+        client = Client(node.address, 60)
+        client.send("MIGRATE", *target.address, "list", 0, 5000)
+        wait_until(lambda: disk.hits > 30, "it is not read")
+        node.call("PEXPIRE", "list", 1)
+        wait_until(lambda: node.call("EXISTS", "list") == 0, "it does not expire")
+        disk.heal()
+        assert (client.receive(), target.client.call("PTTL", "list")) == (b"NOKEY", -2)
+
+
 def without_a_process_for_it_migrate_is_refused() -> None:
     with Cluster(1, namespaces=False) as cluster:
         cluster.form()
@@ -205,4 +227,4 @@ def without_a_process_for_it_migrate_is_refused() -> None:
 
 TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_does_not_move_it,
          a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody, what_is_written_meanwhile_is_not_lost,
-         without_a_process_for_it_migrate_is_refused]
+         a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused]
