@@ -373,9 +373,8 @@ bool backup_gives_way(struct consensus *c)
     struct backup *b = &c->backup;
     if (b->step == BACKUP_IDLE || b->step == BACKUP_WAIT || b->step == BACKUP_OPEN)
         return true; /* it has no checkpoint yet, and waits for the install */
-    /* Its next job would be submitted in the turn that takes the result of this one. */
     b->called_off = "this node was too far behind and gets a snapshot: try again";
-    return false;
+    return b->step != BACKUP_CHECKPOINT; /* later jobs may hang on the disk of the backup */
 }
 
 bool segments_pin_too_much(const struct consensus *c, const struct raft_status *at,

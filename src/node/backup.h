@@ -7,7 +7,7 @@
  * The checkpoint is hard links; the log follows from its last entry to what was committed when it
  * was made, so the backup ends with everything that was acknowledged before it was asked for.
  * All disk work is a worker's, in small jobs, not more than backup-rate bytes a second.
- * An install of a snapshot ends a backup: the state it copies goes. */
+ * An install of a snapshot ends a backup: the log that it copies may go. */
 
 #ifndef NODE_BACKUP_H
 #define NODE_BACKUP_H
@@ -74,7 +74,7 @@ struct backup {
 };
 void backup_admin(struct consensus *c, struct admin *admin); /* takes it, answers once */
 void backup_turn(struct consensus *c);
-/* A snapshot is to be installed: calls the backup off. true: none is under way any more. */
+/* A snapshot is to be installed: calls the backup off. true: it does not use the state. */
 bool backup_gives_way(struct consensus *c);
 /* Whether more was appended than the log keeps for a backup or the archive, since
  * compaction.log_bytes was log_bytes. */

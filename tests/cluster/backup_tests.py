@@ -11,6 +11,8 @@ import time
 import shim
 from avow import Client, Cluster, ReplyError, patience
 from disk_tests import SmallDisk, needs_mounts
+from snapshot_tests import OPTIONS as SMALL_LOGS
+from snapshot_tests import log_says, wait_for
 
 CHECK = os.environ.get("AVOW_CHECK", "./avow-check")
 
@@ -474,6 +476,39 @@ def a_disk_for_backups_that_hangs_holds_up_nothing_else():
         cluster.check_equal()
 
 
+def a_backup_that_hangs_does_not_keep_a_snapshot_out():
+    with Cluster(3, namespaces=False, steady_disk=True, options=SMALL_LOGS) as cluster:
+        leader, late = cluster.nodes[0], cluster.nodes[2]
+        far = os.path.join(cluster.directory, "far")
+        os.mkdir(far)
+        disk = shim.BadDisk(late, directory=far)
+        cluster.form()
+        disk.set(shim.HANG, shim.WRITE, "backups/part-3/state/")
+        asking = Client(late.address)
+        asking.send("RAFT", "BACKUP", far + "/backups")
+        wait_for("nothing is copied", lambda: disk.hits > 0)
+        late.pause()
+        for i in range(60):  # more than is kept for a slow member, or waits in sockets
+            leader.call("SET", "large:%d" % (i % 2), os.urandom(1000000))
+        missed = int(leader.info("raft")["raft_commit_index"])
+        while int(leader.info("raft")["raft_log_first_index"]) <= missed:
+            leader.call("SET", "large:0", "v" * 1000000)
+        late.resume()
+        wait_for("no snapshot was installed", lambda: log_says(late, "a snapshot was installed"), patience(20))
+        cluster.wait_writable()
+        disk.heal()
+        try:
+            raise AssertionError("nothing called it off: %r" % asking.receive())
+        except ReplyError as e:
+            assert "gets a snapshot" in str(e), e
+        assert not [name for name in os.listdir(late.home + "/state") if name.startswith("checkpoint")]
+        backup(late, far + "/backups")
+        check("verify", far + "/backups")
+        cluster.check_equal()
+        cluster.check_logs()
+
+
 TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_backups_and_restores,
          a_snapshot_calls_a_backup_off, any_point_is_restored, a_node_that_is_stopped_archives_the_rest,
-         an_archive_that_cannot_be_written_is_told, a_disk_for_backups_that_hangs_holds_up_nothing_else]
+         an_archive_that_cannot_be_written_is_told, a_disk_for_backups_that_hangs_holds_up_nothing_else,
+         a_backup_that_hangs_does_not_keep_a_snapshot_out]
