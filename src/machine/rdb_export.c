@@ -35,6 +35,8 @@ static bool pass_on(struct export *x)
 static bool drain(void *context)
 {
     struct export *x = context;
+    if (!x->is_stopped && x->sink->is_wanted != NULL)
+        x->is_stopped = !x->sink->is_wanted(x->sink->context);
     if (!x->is_stopped && x->out.size >= RDB_EXPORT_PIECE)
         x->is_stopped = !pass_on(x);
     return !x->is_stopped;

@@ -15,6 +15,8 @@ struct keyspace;
 struct rdb_sink {
     bool (*write)(void *context, struct bytes piece);
     void *context;
+    /* Asked between any two elements: gigabytes may be read for one piece. May be NULL. */
+    bool (*is_wanted)(void *context);
 };
 
 /* False: the sink said so. *keys: how many were written. k's cache gets turns: nobody else may use

@@ -38,17 +38,22 @@ static void checkpoint_work(struct job *job)
     memcpy(r->checkpoint, path, strlen(path) + 1);
 }
 
+static bool is_wanted(void *context)
+{
+    struct rdb_save *r = context;
+    if (r->workers.pause != NULL && !r->workers.pause(r->workers.context, 0))
+        r->status = fail(&r->error, STATUS_CLOSED, "this node stops");
+    else if (atomic_load(&r->is_cancelled))
+        r->status = fail(&r->error, STATUS_CLOSED, CANCELLED);
+    return r->status == STATUS_OK;
+}
+
 static bool write_piece(void *context, struct bytes piece)
 {
     struct rdb_save *r = context;
     struct disk *disk = r->place.disk;
     uint64_t free_bytes = 0;
-    if (r->workers.pause != NULL && !r->workers.pause(r->workers.context, 0))
-        r->status = fail(&r->error, STATUS_CLOSED, "this node stops");
-    else if (atomic_load(&r->is_cancelled))
-        r->status = fail(&r->error, STATUS_CLOSED, CANCELLED);
-    else
-        r->status = disk_space(disk, r->place.dir, &free_bytes, &r->error);
+    r->status = disk_space(disk, r->place.dir, &free_bytes, &r->error);
     if (r->status == STATUS_OK && free_bytes < r->reserve + piece.size)
         r->status = fail(&r->error, STATUS_NO_SPACE,
                          "the disk of this node has no room for the file: "
@@ -64,7 +69,7 @@ static bool write_piece(void *context, struct bytes piece)
 
 static void export_state(struct rdb_save *r, struct kv *kv)
 {
-    const struct rdb_sink sink = {write_piece, r};
+    const struct rdb_sink sink = {write_piece, r, is_wanted};
     struct cache *cache = cache_new(kv, RDB_SAVE_CACHE_BYTES);
     struct keyspace *k = keyspace_open(cache, r->place.hash_key);
     r->applied_index = keyspace_applied(k).index;

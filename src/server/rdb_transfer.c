@@ -53,7 +53,7 @@ static bool take_piece(void *context, struct bytes piece)
 void rdb_transfer_functions(struct server *s, struct conn *c, struct exec *x)
 {
     struct buf file = {0};
-    const struct rdb_sink sink = {take_piece, &file};
+    const struct rdb_sink sink = {take_piece, &file, NULL};
     rdb_export_libraries(shard_keyspace(s->shard), &sink);
     buf_printf(x->reply.out, "$%zu\r\n", file.size);
     buf_append_bytes(x->reply.out, buf_bytes(&file));

@@ -6,7 +6,7 @@ import time
 
 from avow import Client, Cluster, ReplyError
 from disk_tests import SmallDisk, needs_mounts
-from shim import HANG, SYNC, BadDisk
+from shim import DELAY, HANG, READ, SYNC, BadDisk
 from snapshot_tests import OPTIONS, log_says, miss_12_mb, wait_for, write_much
 
 RESERVE_MIB = 128
@@ -73,6 +73,29 @@ def the_file_of_a_killed_save_goes_at_the_next_start() -> None:
         assert glob.glob(file + "*") == [file]
 
 
+def a_save_ends_in_the_middle_of_a_large_list() -> None:
+    """The list is read once before any of it is written: for half a minute on this disk."""
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        disk = BadDisk(node)
+        cluster.form()
+        for _ in range(20):
+            node.call("RPUSH", "list", *(os.urandom(300) for _ in range(1000)))
+        disk.set(DELAY, READ, "state/checkpoint", 20)
+
+        def begin() -> None:
+            before = disk.hits
+            node.call("BGSAVE")
+            wait_for("nothing is read", lambda: disk.hits > before + 60)
+
+        begin()
+        node.call("BGSAVE", "CANCEL")
+        wait_for("it goes on", lambda: node.info("persistence")["rdb_bgsave_in_progress"] == "0", 10)
+        begin()
+        assert node.terminate(10) == 0
+        assert not glob.glob(node.home + "/dump.rdb*")
+
+
 def the_log_gives_space_back_during_a_long_save() -> None:
     """The writes find the node at rest, when it does that in another thread."""
     with Cluster(1, namespaces=False, options=OPTIONS) as cluster:
@@ -89,4 +112,5 @@ def the_log_gives_space_back_during_a_long_save() -> None:
 
 
 TESTS = [a_snapshot_is_given_up_when_the_disk_fills, a_backup_is_given_up_when_the_disk_fills,
-         the_file_of_a_killed_save_goes_at_the_next_start, the_log_gives_space_back_during_a_long_save]
+         the_file_of_a_killed_save_goes_at_the_next_start, a_save_ends_in_the_middle_of_a_large_list,
+         the_log_gives_space_back_during_a_long_save]

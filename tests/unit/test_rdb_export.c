@@ -81,8 +81,8 @@ static void a_large_value_is_written_in_pieces(void **state)
         for (uint64_t i = 1; i <= ELEMENTS; i++)
             for (size_t j = 0; j < 2 && KINDS[kind][j] != NULL; j++)
                 add(&w, KINDS[kind][j], i);
-        assert_false(rdb_export(w.keyspace, &(struct rdb_sink){write_piece, &begun}, &keys));
-        assert_true(rdb_export(w.keyspace, &(struct rdb_sink){write_piece, &whole}, &keys));
+        assert_false(rdb_export(w.keyspace, &(struct rdb_sink){write_piece, &begun, NULL}, &keys));
+        assert_true(rdb_export(w.keyspace, &(struct rdb_sink){write_piece, &whole, NULL}, &keys));
         assert_int_equal(keys, 1);
         check_file(&w, buf_bytes(&whole.bytes));
         buf_clear(&whole.bytes);
