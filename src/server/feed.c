@@ -415,6 +415,16 @@ void feed_begin(struct server *s, struct conn *c, struct exec *x)
     machine_make_patches(shard_machine(s->shard), true);
 }
 
+bool feed_save_failed(struct conn *c, struct exec *x, const char *why)
+{
+    if (c->feed == NULL || c->feed->state != FEED_SAVES)
+        return false;
+    reply_errorf(x, "NOMASTERLINK no RDB file was saved: %s", why);
+    feed_free(c->feed);
+    c->feed = NULL;
+    return true;
+}
+
 void feed_acknowledged(struct conn *c, uint64_t offset)
 {
     c->feed->safe = MAX(c->feed->safe, offset);

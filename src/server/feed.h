@@ -23,6 +23,8 @@ struct feed;
 
 /* PSYNC, and SYNC of a replica. */
 local_run feed_begin;
+/* The save that c waits for has failed. true: it was a feed's, which has ended with a reply. */
+bool feed_save_failed(struct conn *c, struct exec *x, const char *why);
 /* REPLCONF ACK, of one that has begun; it gets no reply. */
 void feed_acknowledged(struct conn *c, uint64_t offset);
 

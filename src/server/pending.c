@@ -6,6 +6,7 @@
 #include "kv/log_store.h"
 #include "server/client_ask.h"
 #include "server/dispatch.h"
+#include "server/feed.h"
 #include "server/node.h"
 
 #define LOOK_US 10000       /* between two looks at what wakes nobody */
@@ -169,12 +170,18 @@ static void finish(struct pending *p)
     end_exec(p, &x);
 }
 
+static bool refuses_replica(const struct pending *p, struct exec *x, const char *why)
+{
+    return p->kind == PENDING_SAVE && feed_save_failed(p->slot->conn, x, why);
+}
+
 static void refuse_flush(struct pending *p)
 {
     struct exec x;
     begin_exec(&x, p);
-    reply_error(&x, "MISCONF the disk is full, nothing was flushed; what was acknowledged is in "
-                    "the log and safe");
+    if (!refuses_replica(p, &x, "the disk is full"))
+        reply_error(&x, "MISCONF the disk is full, nothing was flushed; what was acknowledged is "
+                        "in the log and safe");
     end_exec(p, &x);
 }
 
@@ -182,10 +189,10 @@ static void reply_outcome(struct pending *p, const struct admin *admin)
 {
     struct exec x;
     begin_exec(&x, p);
-    if (!admin->ok)
-        reply_errorf(&x, "ERR %s", admin->text);
-    else
+    if (admin->ok)
         reply_simple(&x, admin->text);
+    else if (!refuses_replica(p, &x, admin->text))
+        reply_errorf(&x, "ERR %s", admin->text);
     end_exec(p, &x);
 }
 

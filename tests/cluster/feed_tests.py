@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import os
 import random
+import time
 from typing import Any, Iterator
 
 from acl_tests import refused
@@ -11,7 +12,7 @@ from avow import Client, Cluster, Node
 from follow_tests import told_by, wait_until
 from grammar_tests import SEED, Drawer, commands, filling, table
 from import_tests import READ, Source, sources
-from shim import DELAY, HANG, SYNC, BadDisk
+from shim import DELAY, FAIL, HANG, SYNC, WRITE, BadDisk
 
 SIZE = 350  # elements, of more than 4 KiB together
 DRAWS = int(os.environ.get("AVOW_FEED_DRAWS", "12"))
@@ -154,4 +155,19 @@ def any_write_on_large_values_reaches_stock_replicas() -> None:
                     raise AssertionError("after %r" % drawn) from e
 
 
-TESTS = [everyday_changes_of_large_values_go_once_and_not_whole, any_write_on_large_values_reaches_stock_replicas]
+def a_replica_whose_save_fails_asks_once_a_second() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        disk = BadDisk(node)
+        cluster.form()
+        disk.set(FAIL, WRITE, "dump.rdb.part")
+        began = time.monotonic()
+        with replicas_of(node, sources()[:1]) as replicas:
+            wait_until(lambda: disk.hits >= 4, "it does not ask again")
+            assert time.monotonic() - began > 2, "it asks without a pause"
+            disk.heal()
+            check_replicas(Client(node.address), replicas)
+
+
+TESTS = [everyday_changes_of_large_values_go_once_and_not_whole, any_write_on_large_values_reaches_stock_replicas,
+         a_replica_whose_save_fails_asks_once_a_second]
