@@ -26,6 +26,7 @@ struct kv_options {
     size_t block_cache_bytes;  /* 0 = 8 MiB */
     uint32_t open_files;       /* table files that stay open; 0 = 512, read-only 64 */
     uint64_t hold_below_bytes; /* with less free space it opens as after kv_hold_compactions() */
+    const char *original;      /* of a checkpoint: the database that gets KV_DAMAGE_FILE for it */
     bool wal;
     bool create_if_missing; /* else STATUS_NOT_FOUND */
     bool read_only;         /* changes nothing on disk, not even by opening */

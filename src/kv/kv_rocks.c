@@ -50,7 +50,7 @@ static void remember_damage(struct kv_rocks *k, const struct error *cause)
 {
     char path[DISK_PATH_MAX];
     struct error e;
-    if (k->wal || k->read_only || disk_join(path, k->path, KV_DAMAGE_FILE, &e) != STATUS_OK)
+    if (k->damage_dir[0] == '\0' || disk_join(path, k->damage_dir, KV_DAMAGE_FILE, &e) != STATUS_OK)
         return;
     /* May fail, or another thread do the same: then the next start finds the damage once more. */
     const enum status status = disk_replace(k->disk, path, bytes_from_string(cause->text), &e);
@@ -236,6 +236,8 @@ enum status kv_rocks_open(struct disk *d, const struct kv_options *options, stru
     k->write_buffer_bytes = rocks_write_buffer(options);
     k->read_only = options->read_only;
     snprintf(k->path, sizeof(k->path), "%s", options->path);
+    const char *damage_dir = k->wal || k->read_only ? options->original : options->path;
+    snprintf(k->damage_dir, sizeof(k->damage_dir), "%s", damage_dir == NULL ? "" : damage_dir);
     make_options(k, options);
     status = look_for_damage(k, e);
     if (status == STATUS_OK && !k->wal && !k->read_only)

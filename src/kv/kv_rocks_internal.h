@@ -21,6 +21,7 @@ struct kv_rocks {
     struct kv base;
     struct disk *disk;
     char path[DISK_PATH_MAX];
+    char damage_dir[DISK_PATH_MAX]; /* where damage is noted; "": nowhere */
     bool wal, read_only, holds_compactions;
     bool is_tight; /* compactions are kept small, for lack of disk space */
     size_t write_buffer_bytes;

@@ -241,6 +241,12 @@ uint64_t state_store_generation(const struct state_store *store)
     return store->generation;
 }
 
+enum status state_store_path(const struct state_store *store, char path[static DISK_PATH_MAX],
+                             struct error *e)
+{
+    return generation_path(store, store->generation, path, e);
+}
+
 const char *state_store_incoming(const struct state_store *store)
 {
     return store->incoming;

@@ -19,8 +19,8 @@
 #include "base/bytes.h"
 #include "base/siphash.h"
 #include "base/status.h"
+#include "kv/disk.h"
 
-struct disk;
 struct kv;
 struct state_store;
 
@@ -53,6 +53,9 @@ struct kv *state_store_kv(struct state_store *store);
 /* Another block_cache_bytes, also for later generations. By the thread that installs. */
 void state_store_resize_cache(struct state_store *store, size_t bytes);
 uint64_t state_store_generation(const struct state_store *store);
+/* The directory of that generation. */
+enum status state_store_path(const struct state_store *store, char path[static DISK_PATH_MAX],
+                             struct error *e) MUST_CHECK;
 
 /* Where the files of an incoming snapshot go. The caller makes the directory, writes and syncs. */
 const char *state_store_incoming(const struct state_store *store);

@@ -32,6 +32,8 @@ static void checkpoint_work(struct job *job)
     struct rdb_save *r = of(job);
     const char *path;
     r->status = state_store_checkpoint(r->place.store, r->id, &path, &r->error);
+    if (r->status == STATUS_OK)
+        r->status = state_store_path(r->place.store, r->original, &r->error);
     if (r->status != STATUS_OK)
         return;
     CHECK(strlen(path) < sizeof(r->checkpoint));
@@ -125,7 +127,8 @@ static void write_work(struct job *job)
     struct rdb_save *r = of(job);
     struct disk *disk = r->place.disk;
     struct kv *kv;
-    const struct kv_options options = {.path = r->checkpoint, .read_only = true};
+    const struct kv_options options = {
+        .path = r->checkpoint, .original = r->is_lone ? NULL : r->original, .read_only = true};
     r->status = disk_remove(disk, r->part, &r->error);
     if (r->status == STATUS_OK)
         r->status = kv_open(disk, &options, &kv, &r->error);
@@ -226,6 +229,7 @@ void rdb_save_admin(struct consensus *c, struct admin *admin)
     r->admin = admin;
     r->reserve = c->o.disk_reserve;
     r->workers = c->o.workers;
+    r->is_lone = c->config.incoming.count <= 1;
     r->bytes = r->keys = r->id = 0;
     r->status = STATUS_OK;
     r->flush_to = c->commit_index;

@@ -318,6 +318,21 @@ def flipped_bits_in_rows_are_found_and_the_state_is_made_anew():
     damaged_state(harm)
 
 
+def damage_that_a_save_finds_is_known_to_the_next_start():
+    def harm(cluster, victim):
+        victim.disk.set(HANG, WRITE, "dump.rdb.part")
+        victim.call("BGSAVE")
+        wait_for("nothing is written", lambda: victim.disk.hits > 0)
+        victim.disk.set(FLIP, READ, "state/checkpoint")
+        words = wait_end(victim)
+        assert "the state is damaged" in words and "Start this node again" in words, words
+        victim.disk.heal()
+        forget_last_words(victim)
+        victim.start()
+        wait_for("it goes on with that state", lambda: log_says(victim, "the state is damaged and dropped"), 10)
+    damaged_state(harm)
+
+
 def a_state_that_is_gone_is_made_anew():
     def harm(cluster, victim):
         victim.kill()
@@ -466,6 +481,7 @@ TESTS = [
     slow_syncs_of_a_follower_hold_nobody_up, all_nodes_lose_power_and_what_was_acknowledged_is_there,
     all_nodes_lose_power_and_tails_are_torn, a_disk_that_lies_about_syncs_is_found_out,
     flipped_bits_in_the_log_are_not_believed, flipped_bits_in_rows_are_found_and_the_state_is_made_anew,
+    damage_that_a_save_finds_is_known_to_the_next_start,
     a_state_that_is_gone_is_made_anew, a_lone_voter_with_a_damaged_state_throws_nothing_away,
     unreadable_rows_end_the_node_and_it_goes_on_when_they_can_be_read,
     flipped_bits_in_a_snapshot_are_not_installed,
