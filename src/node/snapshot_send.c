@@ -374,6 +374,7 @@ static void job_results(struct consensus *c)
             return;
         }
         log_error("consensus", "cannot read a checkpoint", "error=\"%s\"", s->error.text);
+        s->ended = true; /* not at once again */
         end(c, false);
         return;
     case SEND_DROP: /* if that failed, the next start sweeps it away */

@@ -9,7 +9,7 @@ import random
 import time
 
 from avow import Client, Cluster, ReplyError
-from shim import DELAY, READ, BadDisk
+from shim import DELAY, FAIL, READ, BadDisk
 
 MEGABYTES = int(os.environ.get("AVOW_SNAPSHOT_MB", "60"))
 OPTIONS = ("--flush-log-bytes", "4mb", "--log-keep", "2mb", "--flush-interval", "5")
@@ -180,6 +180,19 @@ def a_snapshot_keeps_to_its_rate():
         cluster.check_logs()
 
 
+def a_checkpoint_that_cannot_be_read_is_not_made_again_at_once():
+    with Cluster(3, namespaces=False, steady_disk=True, options=(*OPTIONS, "--election-ticks", "50")) as cluster:
+        leader, laggard = cluster.nodes[:2]
+        disk = BadDisk(leader)
+        cluster.form()
+        miss_12_mb(leader, laggard, random.Random(3))
+        disk.set(FAIL, READ, "state/checkpoint-%d/OPTIONS" % (1 << 32 | 1))  # of boot 1 the first; only the transfer reads it
+        laggard.start()
+        wait_for("no snapshot was installed", lambda: log_says(laggard, IS_IN))
+        assert seconds_between(leader, "cannot read a checkpoint", "sending a snapshot") > 0.9  # two election timeouts
+        cluster.check_equal(60)
+
+
 def verifying_a_snapshot_does_not_delay_an_end():
     with Cluster(3, namespaces=False, options=OPTIONS) as cluster:
         cluster.form()
@@ -226,4 +239,5 @@ def a_snapshot_that_cannot_keep_up_with_the_writes_is_sent_faster():
 TESTS = [a_laggard_and_a_new_node_catch_up_by_snapshots, who_waits_for_a_snapshot_says_so_at_once,
          a_receiver_that_is_killed_again_and_again_catches_up,
          a_snapshot_keeps_to_its_rate, verifying_a_snapshot_does_not_delay_an_end,
+         a_checkpoint_that_cannot_be_read_is_not_made_again_at_once,
          a_snapshot_that_cannot_keep_up_with_the_writes_is_sent_faster]
