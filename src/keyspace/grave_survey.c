@@ -12,7 +12,7 @@
 #define GRAVES_MAX 64                    /* each costs a seek on the disk */
 #define READ_BYTES_MAX ((size_t)8 << 20) /* each survey begins with a seek and no read-ahead */
 #define FOUND_BYTES_MAX ((size_t)1 << 20)
-#define OWED_BYTES_MAX ((size_t)256 << 20) /* for rows_min: a stop or a snapshot waits for it */
+#define OWED_BYTES_MAX ((size_t)256 << 20) /* for rows_min: a snapshot waits for it */
 #define ROW_BYTES 4096                     /* as a chunk of a string */
 #define STREAM_ROW_BYTES 256               /* its count leaves out pending entries and consumers */
 
@@ -60,8 +60,10 @@ struct amount {
     size_t rows, bytes;
 };
 
-static bool goes_on(const struct grave_survey *s, struct amount read)
+static bool goes_on(struct grave_survey *s, struct amount read)
 {
+    if (s->is_wanted != NULL && !s->is_wanted(s))
+        return false;
     if (s->done + read.rows < s->rows_min)
         return read.bytes < OWED_BYTES_MAX;
     return s->done < GRAVES_MAX && read.bytes < READ_BYTES_MAX && s->found.size < FOUND_BYTES_MAX;

@@ -49,6 +49,7 @@ struct grave_survey {
     struct grave *graves;
     size_t count, done;
     size_t rows_min;
+    bool (*is_wanted)(struct grave_survey *s); /* asked before each row; NULL: it is */
     struct buf place; /* where the first that is not done goes on; empty: at its start */
     struct buf found; /* findings; of a large database X rows, or keys with remains */
     enum status status;

@@ -31,6 +31,11 @@ static size_t owed_since(const struct shard *s, uint64_t then)
     return ROWS_PER_WRITTEN * (graveyard_rows_written(s->keyspace) - then);
 }
 
+static bool is_survey_wanted(struct grave_survey *survey)
+{
+    return !shard_stops(container_of(survey, struct shard, purge.survey));
+}
+
 static void survey_work(struct job *job)
 {
     struct purge *p = container_of(job, struct purge, job);
@@ -61,6 +66,7 @@ static void survey_if_needed(struct shard *s)
     const size_t rows = MIN(owed_since(s, p->written_at_survey), SURVEY_ROWS_MAX);
     if (!graveyard_survey_begin(s->keyspace, rows, &p->survey))
         return;
+    p->survey.is_wanted = is_survey_wanted;
     p->written_at_survey = p->written;
     p->is_surveying = true;
     p->survey_us = s->now_us;

@@ -376,6 +376,33 @@ static void a_survey_goes_on_where_the_last_one_ended(void **state)
     world_clear(&w);
 }
 
+static bool has_found_little(struct grave_survey *s)
+{
+    return s->found.size < 10 * sizeof(struct finding);
+}
+
+static void a_survey_that_is_not_wanted_ends_between_two_rows(void **state)
+{
+    (void)state;
+    struct world w;
+    struct grave_survey survey;
+    world_init(&w, 64 << 20);
+    fill_small(&w, 0);
+    fill_large(&w, 1);
+    flush(&w, 1);
+    restart(&w);
+    graveyard_purge(w.k, 64);
+    assert_true(graveyard_survey_begin(w.k, 100000, &survey));
+    survey.is_wanted = has_found_little;
+    grave_survey_run(&survey, w.kv);
+    assert_int_equal(survey.status, STATUS_OK);
+    assert_int_equal(survey.done, 0);
+    graveyard_survey_end(w.k, &survey);
+    purge_all(&w);
+    assert_small(&w, 1);
+    world_clear(&w);
+}
+
 static void a_store_that_cannot_be_read_ends_no_grave(void **state)
 {
     (void)state;
@@ -410,6 +437,7 @@ int main(void)
         cmocka_unit_test(a_flush_beside_a_survey_leaves_no_row_behind),
         cmocka_unit_test(a_grave_that_is_listed_twice_ends_once),
         cmocka_unit_test(a_survey_goes_on_where_the_last_one_ended),
+        cmocka_unit_test(a_survey_that_is_not_wanted_ends_between_two_rows),
         cmocka_unit_test(a_store_that_cannot_be_read_ends_no_grave),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
