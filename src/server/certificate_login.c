@@ -41,7 +41,8 @@ void certificate_login_begin(struct conn *c)
     buf_clear(&name);
     if (!has_name)
         return;
-    if (s->shard == NULL) { /* nobody has told it of other users than its own */
+    /* Nobody has told it of other users than its own; or no answer comes before SCRIPT KILL. */
+    if (s->shard == NULL || s->busy.script != NULL) {
         login(c);
         return;
     }

@@ -13,9 +13,10 @@ import time
 import urllib.request
 from collections.abc import Callable
 
-from avow import SERVER, Client, Cluster, Node, free_ports, make_certificates, fresh_seed, redis_py
+from avow import SERVER, Client, Cluster, Node, ReplyError, free_ports, make_certificates, fresh_seed, redis_py
 from follow_tests import is_connected, wait_until
 from import_tests import IMPORT, Source, check_same, fill, run_import, sources
+from snapshot_tests import wait_for
 from workload import Load
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -177,6 +178,23 @@ def clients_are_the_users_that_their_certificates_name() -> None:
         first.node.kill()
         nodes[1].node.kill()
         assert "CLUSTERDOWN" in other.cli(*ann, "PING")
+
+
+def a_certificate_s_user_may_kill_a_busy_script() -> None:
+    def scenario(_: Cluster, secure: Secure, directory: str) -> None:
+        make(directory, "--user", "ann", "x")
+        secure.node.call("CONFIG", "SET", "tls-auth-clients-user", "CN", "busy-reply-threshold", 1)
+        secure.node.call("ACL", "SETUSER", "ann", "on", "~*", "+@all")
+        caller = Client(secure.node.address)
+        caller.send("EVAL_RO", "while true do end", 0)
+        wait_for("the script is busy", lambda: "BUSY" in secure.cli(*certificate(directory), "PING"))
+        assert secure.cli(*certificate(directory, "ann"), "SCRIPT", "KILL") == "OK"
+        try:
+            raise AssertionError(caller.receive())
+        except ReplyError as e:
+            assert "killed" in str(e), e
+
+    with_node(scenario)
 
 
 def tls_between_nodes_is_switched_on_under_load() -> None:
@@ -422,6 +440,7 @@ TESTS = [
     new_authorities_shut_old_clients_out_and_mistakes_change_nothing,
     new_files_are_taken_while_the_node_runs,
     clients_are_the_users_that_their_certificates_name,
+    a_certificate_s_user_may_kill_a_busy_script,
     tls_between_nodes_is_switched_on_under_load,
     http_is_served_in_tls,
     data_is_copied_over_tls_and_followed,
