@@ -592,13 +592,21 @@ void reply_stream_fields(struct exec *x, struct bytes value)
     CHECK(!r.failed);
 }
 
-/* As long_read_takes_rest(), by the bytes of the count entries that a walk has come over. */
-static bool is_rest_taken(struct exec *x, const struct stream *s, uint64_t count, uint64_t bytes)
+/* What a walk has come over. */
+struct walked {
+    uint64_t count, bytes;
+    uint64_t asked_work; /* when a worker was last asked */
+};
+
+/* As long_read_takes_rest(), whenever the entries or their bytes have doubled the work. */
+static bool is_rest_taken(struct exec *x, const struct stream *s, struct walked *w)
 {
-    if (count == 0 || (count & (count - 1)) != 0)
+    const uint64_t work = long_read_work_of(w->count, w->bytes);
+    if (w->count == 0 || work < 2 * w->asked_work)
         return false;
-    const uint64_t rows = MIN(2 * count, object_count(&s->object));
-    return long_read_takes(x, rows, bytes / count * rows);
+    w->asked_work = work;
+    const uint64_t rows = MIN(2 * w->count, object_count(&s->object));
+    return long_read_takes(x, rows, w->bytes / w->count * rows);
 }
 
 void reply_stream_range(struct exec *x, struct stream *s, const struct stream_range *range)
@@ -606,22 +614,22 @@ void reply_stream_range(struct exec *x, struct stream *s, const struct stream_ra
     uint8_t key[STREAM_ID_SIZE];
     struct object_cursor cursor;
     struct bytes subkey, value;
-    uint64_t count = 0, bytes = 0;
+    struct walked w = {0};
     struct stream_id from = stream_id_max(range->start, s->first);
     if (range->reversed)
         from = stream_id_compare(range->end, s->last) < 0 ? range->end : s->last;
     const size_t begun = reply_array_begin(x);
     object_seek(&s->object, &cursor, SPACE_ENTRY, stream_id_encode(from, key),
                 range->reversed ? BACKWARD : FORWARD);
-    while ((range->count == 0 || count < range->count) && object_next(&cursor, &subkey, &value)) {
+    while ((range->count == 0 || w.count < range->count) && object_next(&cursor, &subkey, &value)) {
         const struct stream_id id = stream_id_decode(subkey);
         if (stream_id_compare(id, range->start) < 0 || stream_id_compare(id, range->end) > 0 ||
-            is_rest_taken(x, s, count, bytes))
+            is_rest_taken(x, s, &w))
             break;
         reply_stream_entry(x, id, value);
-        bytes += subkey.size + value.size;
-        count++;
+        w.bytes += subkey.size + value.size;
+        w.count++;
     }
     object_cursor_close(&cursor);
-    reply_array_end(x, begun, count);
+    reply_array_end(x, begun, w.count);
 }

@@ -403,6 +403,29 @@ static void pending_entries_make_a_dump_long_and_no_range(void **state)
     end(&w, r, 2);
 }
 
+static void a_range_becomes_long_where_long_entries_follow_short_ones(void **state)
+{
+    (void)state;
+    static uint8_t value[LARGE_BYTES];
+    const struct bytes args[] = {BYTES("XADD"), BYTES("s"), BYTES("*"), BYTES("f"),
+                                 bytes_of(value, sizeof(value))};
+    const struct request add = {.kind = REQ_COMMAND, .args = args, .arg_count = ARRAY_COUNT(args)};
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin(&w);
+    for (int i = 0; i < 17; i++)
+        sw_write(&w, NULL, "XADD s * f v");
+    for (int i = 0; i < 3; i++)
+        assert_true(shard_write(w.shard, &add, NULL));
+    forget_rows(&w);
+    sw_read(&w, &r, "XRANGE s - +");
+    run_readers(&w);
+    assert_int_equal(w.shard->long_count, 1);
+    fetch_all(&w);
+    assert_true(r.reply.size > 3 * sizeof(value));
+    end(&w, &r, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -420,6 +443,7 @@ int main(void)
         cmocka_unit_test(lcs_reads_long_strings_in_a_worker_and_none_that_it_refuses),
         cmocka_unit_test(a_worker_digests_the_state_of_its_moment),
         cmocka_unit_test(pending_entries_make_a_dump_long_and_no_range),
+        cmocka_unit_test(a_range_becomes_long_where_long_entries_follow_short_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
