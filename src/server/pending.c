@@ -146,7 +146,7 @@ static void begin_exec(struct exec *x, const struct pending *p)
     };
 }
 
-static void end_exec(struct pending *p, const struct exec *x)
+static void end_reply(struct pending *p, const struct exec *x)
 {
     struct slot *slot = p->slot;
     slot->pending = NULL;
@@ -155,6 +155,11 @@ static void end_exec(struct pending *p, const struct exec *x)
         dispatch_account(slot, &x->reply);
         slot_complete(slot);
     }
+}
+
+static void end_exec(struct pending *p, const struct exec *x)
+{
+    end_reply(p, x);
     if (!p->asked) /* else when the answer comes back */
         pending_free(p);
 }
@@ -285,14 +290,14 @@ static void end_wait(struct pending *p)
 void pending_unblock(struct pending *p, bool with_error)
 {
     CHECK(p->kind == PENDING_WAIT);
-    if (!with_error) {
-        end_wait(p);
-        return;
-    }
     struct exec x;
     begin_exec(&x, p);
-    reply_error(&x, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
-    end_exec(p, &x);
+    if (with_error)
+        reply_error(&x, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+    else
+        reply_holding(&x, holding_now(p));
+    end_reply(p, &x); /* freed as a cancelled one is: pending_turn() may be about to look at it */
+    p->server->pendings_due_us = 0;
 }
 
 /* WAITs stand in the order of their indexes. Those for one index share their questions. */
@@ -421,7 +426,7 @@ uint64_t pending_turn(struct server *s)
     struct wait_group group = {.stuck_wanted = UINT64_MAX};
     struct queue_node *node = queue_first(&s->pendings), *next;
     for (; node != NULL; node = next) {
-        next = queue_next(&s->pendings, node); /* a reply may end p, but begins no other */
+        next = queue_next(&s->pendings, node); /* a reply may free p, but no other */
         struct pending *p = container_of(node, struct pending, node);
         if (p->kind == PENDING_WAIT && p->slot != NULL) {
             due_us = MIN(due_us, turn_wait(p, &group));

@@ -5,7 +5,7 @@ import socket
 import time
 from typing import Any
 
-from avow import Client, Cluster, Node, encode, patience
+from avow import Client, Cluster, Node, ReplyError, encode, patience
 from snapshot_tests import wait_for
 
 COUNT = 20000
@@ -268,8 +268,32 @@ def a_worker_lists_the_keys_of_a_large_slot() -> None:
         assert client.call("EXEC") == [names]
 
 
+def an_unblock_behind_a_long_read_ends_the_wait_that_follows() -> None:
+    """CLIENT UNBLOCK waits while the XREAD is on its way, and finds a WAIT that began in the same turn."""
+    with Cluster(1, namespaces=False, options=["--cache-size", "8mb"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        for _ in range(0, COUNT, 1000):
+            node.call("EVAL", "for i = 1, 1000 do redis.call('XADD', 'stream', '*', 'f', i) end", 0)
+        node.call("SAVE")
+        client, other = Client(node.address), Client(node.address, patience(10))
+        number = client.call("CLIENT", "ID")
+        for how in ("TIMEOUT", "ERROR") * 3:
+            client.socket.sendall(b"PING\r\nXREAD BLOCK 0 STREAMS stream 0\r\nWAIT 1 0\r\n")
+            assert client.receive() == b"PONG"
+            while other.call("CLIENT", "UNBLOCK", number, how) == 0:
+                pass
+            assert len(client.receive()[0][1]) == COUNT
+            try:
+                assert client.receive() == 0 and how == "TIMEOUT"
+            except ReplyError as error:
+                assert str(error).startswith("UNBLOCKED") and how == "ERROR", error
+        cluster.check_logs()
+
+
 TESTS = [large_values_are_read_beside_any_number_of_walks, very_many_cold_keys_or_elements_are_looked_up_by_a_worker,
          a_worker_answers_long_reads_as_the_data_loop_does, long_reads_outlive_their_keys_and_their_clients,
          long_reads_leave_the_loop_between_writes_in_transactions_and_with_tracking,
          a_walk_that_nobody_waits_for_ends, a_reply_that_took_long_to_make_can_be_read, a_worker_lists_the_keys_of_a_large_slot,
-         keys_that_a_worker_reads_count_as_used]
+         keys_that_a_worker_reads_count_as_used,
+         an_unblock_behind_a_long_read_ends_the_wait_that_follows]
