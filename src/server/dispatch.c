@@ -690,9 +690,35 @@ static enum dispatch dispatch_follower(struct incoming *in)
     return dispatch_no_room(in, LINE_OF_WRITERS);
 }
 
+static enum dispatch dispatch_command(struct incoming *in)
+{
+    struct conn *c = in->conn;
+    struct server *s = c->server;
+    enum dispatch outcome;
+    if (s->config.rename_count > 0 && c->session.user != ACL_NODE_USER && !take_meaning(in))
+        return reject_renamed(in);
+    if (has_large_argument(in) && judge_limits(c) == JUDGED_ASKED)
+        return DISPATCH_LATER;
+    if (!admit(in, &outcome))
+        return outcome;
+    if (s->busy.script != NULL && !(in->command->flags & CMD_ALLOW_BUSY))
+        return dispatch_reject(in, busy_text(s));
+    if (pause_holds(c, s->pause == PAUSE_NONE ? 0 : dispatch_flags(in)))
+        return DISPATCH_LATER;
+    hide_secrets(in);
+    if (in->info->op != OP_NONE)
+        outcome = multi_operation(in);
+    else if (c->session.in_multi)
+        outcome = multi_queue(in);
+    else
+        outcome = dispatch_plain(in);
+    if (outcome == DISPATCH_TAKEN && !queue_is_empty(&s->monitors) && c->state != CONN_CLOSED)
+        show(in);
+    return outcome;
+}
+
 enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
 {
-    struct server *s = c->server;
     struct incoming in = {.conn = c, .parsed = r->args, .arg_count = (uint32_t)r->arg_count};
     if (c->is_follower)
         return dispatch_follower(&in);
@@ -700,28 +726,9 @@ enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
         return DISPATCH_TAKEN;
     if (is_http(r->args[0]))
         return refuse_http(&in);
-    enum dispatch outcome;
-    if (s->config.rename_count > 0 && c->session.user != ACL_NODE_USER && !take_meaning(&in))
-        return reject_renamed(&in);
-    if (has_large_argument(&in) && judge_limits(c) == JUDGED_ASKED)
-        return DISPATCH_LATER;
-    if (!admit(&in, &outcome))
-        return outcome;
-    if (s->busy.script != NULL && !(in.command->flags & CMD_ALLOW_BUSY))
-        return dispatch_reject(&in, busy_text(s));
-    if (pause_holds(c, s->pause == PAUSE_NONE ? 0 : dispatch_flags(&in)))
-        return DISPATCH_LATER;
-    hide_secrets(&in);
-    if (in.info->op != OP_NONE)
-        outcome = multi_operation(&in);
-    else if (c->session.in_multi)
-        outcome = multi_queue(&in);
-    else
-        outcome = dispatch_plain(&in);
+    const enum dispatch outcome = dispatch_command(&in);
     if (outcome == DISPATCH_TAKEN)
-        tracking_dispatched(c, in.info->name);
-    if (outcome == DISPATCH_TAKEN && !queue_is_empty(&s->monitors) && c->state != CONN_CLOSED)
-        show(&in);
+        tracking_dispatched(c, in.info == NULL ? "" : in.info->name);
     return outcome;
 }
 

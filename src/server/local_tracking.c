@@ -136,6 +136,12 @@ static bool prefixes_are_apart(const struct conn *c, struct exec *x,
     return are_apart;
 }
 
+/* Whether CLIENT CACHING was said. Inside EXEC that is for the rest of it, and for nothing else. */
+static bool *caching_of(struct conn *c, const struct exec *x)
+{
+    return x->in_exec && c->replying != NULL ? &c->replying->caching : &c->tracker.caching;
+}
+
 void client_tracking(struct server *s, struct conn *c, struct exec *x)
 {
     struct tracking_options options = {0};
@@ -143,6 +149,7 @@ void client_tracking(struct server *s, struct conn *c, struct exec *x)
         return;
     if (arg_is(x, 2, "off")) {
         tracking_off(c);
+        *caching_of(c, x) = false;
         reply_ok(x);
         return;
     }
@@ -167,7 +174,7 @@ void client_tracking(struct server *s, struct conn *c, struct exec *x)
 void client_caching(struct server *s, struct conn *c, struct exec *x)
 {
     (void)s;
-    struct tracker *t = &c->tracker;
+    const struct tracker *t = &c->tracker;
     if (!t->is_on) {
         reply_error(x, "ERR CLIENT CACHING can be called only when the client is in tracking mode "
                        "with OPTIN or OPTOUT mode enabled");
@@ -180,7 +187,7 @@ void client_caching(struct server *s, struct conn *c, struct exec *x)
     } else if (!arg_is(x, 2, "yes") && !arg_is(x, 2, "no")) {
         reply_syntax_error(x);
     } else {
-        t->caching = true;
+        *caching_of(c, x) = true;
         reply_ok(x);
     }
 }
@@ -202,13 +209,14 @@ void client_trackinginfo(struct server *s, struct conn *c, struct exec *x)
 {
     (void)s;
     const struct tracker *t = &c->tracker;
+    const bool caching = *caching_of(c, x);
     const struct {
         bool is_set;
         const char *name;
     } flags[] = {
         {t->is_on, "on"}, {!t->is_on, "off"}, {t->is_bcast, "bcast"}, {t->is_optin, "optin"},
-        {t->is_optin && t->caching, "caching-yes"}, {t->is_optout, "optout"},
-        {t->is_optout && t->caching, "caching-no"}, {t->is_noloop, "noloop"},
+        {t->is_optin && caching, "caching-yes"}, {t->is_optout, "optout"},
+        {t->is_optout && caching, "caching-no"}, {t->is_noloop, "noloop"},
         {t->is_broken, "broken_redirect"},
     };
     size_t count = 0;

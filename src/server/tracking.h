@@ -58,7 +58,8 @@ void tracker_init(struct tracker *t);
 bool tracking_on(struct conn *c, const struct tracking_options *options);
 void tracking_off(struct conn *c);
 
-/* A request of c was taken: CLIENT CACHING was for it, unless it is queued or of CLIENT itself. */
+/* A request of c was taken, or refused: CLIENT CACHING was for it, unless it is queued or of CLIENT
+ * itself. */
 void tracking_dispatched(struct conn *c, const char *name);
 /* A command of x->client is about to run. */
 void tracking_begins(const struct exec *x);

@@ -1,7 +1,8 @@
 """tracking_tests.py -- a client's cache is right if it drops what CLIENT TRACKING invalidates."""
+import contextlib
 from typing import Sequence
 
-from avow import Client, Cluster, Node
+from avow import Client, Cluster, Node, ReplyError
 
 Commands = Sequence[Sequence[object]]
 
@@ -64,4 +65,27 @@ def a_node_that_is_cut_off_invalidates_all_keys() -> None:
             cluster.wait_writable()
 
 
-TESTS = [reads_and_writes_of_one_request_count_in_their_order, a_node_that_is_cut_off_invalidates_all_keys]
+def client_caching_is_for_the_next_request_or_the_rest_of_its_transaction() -> None:
+    """Also if that request is refused. As Redis 7.0 does."""
+    cases = (("SAY, GET k", True), ("SAY, CLIENT ID, GET k", True), ("SAY, MULTI, GET j, GET k, EXEC", True),
+             ("SAY, NOSUCH, GET k", False), ("SAY, GET, GET k", False), ("SAY, MULTI, EXEC now, GET k", False),
+             ("MULTI, SAY, GET j, GET k, EXEC", True), ("MULTI, SAY, SET j 1, GET k, EXEC", True),
+             ("MULTI, GET k, SAY, EXEC", False), ("MULTI, SAY, GET j, EXEC, GET k", False),
+             ("SAY, MULTI, CLIENT TRACKING OFF, ON, GET k, EXEC", False))
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        for mode, word in (("OPTIN", "YES"), ("OPTOUT", "NO")):
+            for text, is_meant in cases:
+                tracker = Tracker(node, mode)
+                long = {"SAY": "CLIENT CACHING " + word,
+                        "ON": "CLIENT TRACKING ON %s REDIRECT %d" % (mode, tracker.call("CLIENT", "GETREDIR"))}
+                for words in text.split(", "):
+                    with contextlib.suppress(ReplyError):
+                        tracker.call(*long.get(words, words).split())
+                node.call("SET", "k", 1)
+                assert tracker.told() == [[b"k"]] * (is_meant == (mode == "OPTIN")), (mode, text)
+
+
+TESTS = [reads_and_writes_of_one_request_count_in_their_order, a_node_that_is_cut_off_invalidates_all_keys,
+         client_caching_is_for_the_next_request_or_the_rest_of_its_transaction]
