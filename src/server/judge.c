@@ -44,6 +44,7 @@ static enum judged judge(struct conn *c, bool is_patient)
     if (confirm_is_asked(&c->confirm))
         return JUDGED_ASKED;
     c->confirm.answered = answered;
+    c->judged_bytes = 0; /* until judge_waiting() */
     if (confirm_ask(s, &c->confirm))
         c->judged = JUDGED_ASKED;
     else
@@ -113,7 +114,7 @@ void judge_waiting(struct conn *c, size_t size)
 
 void judge_taken(struct conn *c, size_t size)
 {
-    if (c->judged == JUDGED_NOT || c->judged == JUDGED_ASKED)
+    if (c->judged == JUDGED_NOT)
         return;
     c->judged_bytes -= MIN(c->judged_bytes, size);
     if (c->judged_bytes == 0)

@@ -30,7 +30,7 @@ enum judged judge_limits(struct conn *c);
 
 /* So many bytes of its input are here and wait. */
 void judge_waiting(struct conn *c, size_t size);
-/* A request of so many bytes was taken. */
+/* A request of so many bytes was taken, perhaps before the answer: that is for no later one. */
 void judge_taken(struct conn *c, size_t size);
 
 #endif

@@ -1,5 +1,7 @@
 """busy_tests.py -- other clients are served in the middle of a request: a script that takes long, a read that waits for an expiry."""
+import os
 import re
+import select
 import time
 
 import shim
@@ -25,6 +27,11 @@ def await_busy(client: Client) -> None:
     end = time.monotonic() + patience(10)
     while not is_busy(client):
         assert time.monotonic() < end, "no script runs"
+
+
+def stop(node: Node) -> None:
+    node.pause()
+    os.waitpid(node.process.pid, os.WUNTRACED)
 
 
 def make_due(node: Node) -> None:
@@ -177,7 +184,37 @@ def a_migrate_under_way_waits_for_a_busy_script() -> None:
         assert client.receive() == b"OK" and client.call("EXISTS", "key") == 0
 
 
+def a_login_during_a_busy_script_leaves_no_verdict_for_the_next() -> None:
+    """It had asked the leader before the script began, and was let in without the answer."""
+    with Cluster(3, namespaces=False, options=[*SOON, "--quorum-wait-ms", "60000"]) as cluster:
+        cluster.form()
+        node = cluster.followers()[0]
+        others = [n for n in cluster.nodes if n is not node]
+        caller, client, other = (Client(node.address) for _ in range(3))
+        endless = caller.call("SCRIPT", "LOAD", ENDLESS)
+        client.call("DBSIZE")
+        for n in others:
+            stop(n)
+        for who, words in ((caller, ["EVALSHA_RO", endless, 0]), (client, ["AUTH", "default", "any"])):
+            who.socket.sendall(encode(["PING"]) + encode(words))
+            assert who.receive() == b"PONG"
+        for n in others:
+            n.resume()
+        await_busy(other)
+        client.send("SCRIPT", "KILL")
+        assert [client.receive(), client.receive()] == [b"OK", b"OK"]
+        other.call("DBSIZE")
+        for n in others:
+            stop(n)
+        client.send("AUTH", "default", "any")
+        assert not select.select([client.socket], [], [], 0.3)[0], "answered without a majority"
+        for n in others:
+            n.resume()
+        assert client.receive() == b"OK"
+
+
 TESTS = [a_busy_script_may_meet_a_key_that_is_due, a_busy_script_keeps_its_client_s_caching,
          the_stream_of_a_source_waits_for_a_busy_script, messages_keep_their_order_around_a_read_that_waits,
          a_stop_ends_a_busy_script_that_reads, a_pause_ends_while_a_script_is_busy,
-         a_migrate_under_way_waits_for_a_busy_script]
+         a_migrate_under_way_waits_for_a_busy_script,
+         a_login_during_a_busy_script_leaves_no_verdict_for_the_next]
