@@ -35,7 +35,9 @@ static void begin_busy(struct server *s, const struct exec *x, bool may_end)
 static void serve_others(struct server *s)
 {
     const struct buf discard = s->discard; /* may have half of the caller's reply */
+    const struct arena arena = s->arena;   /* is not reset before the script has ended */
     buf_init(&s->discard);
+    arena_init(&s->arena);
     loop_wait(s->loop, 0);
     pause_turn(s);
     listener_turn(s->listener); /* who wants to end it may have to connect first */
@@ -45,7 +47,9 @@ static void serve_others(struct server *s)
     conns_flush(s);
     conns_reap(s);
     buf_clear(&s->discard);
+    arena_clear(&s->arena);
     s->discard = discard;
+    s->arena = arena;
 }
 
 bool server_poll_script(struct server *s, const struct exec *x, bool may_end)

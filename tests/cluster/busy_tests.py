@@ -5,7 +5,7 @@ import select
 import time
 
 import shim
-from avow import Client, Cluster, Node, ReplyError, encode, patience
+from avow import Client, Cluster, Node, ReplyError, encode, is_sanitized, patience
 from follow_tests import BACKLOG, has_all, wait_until
 from import_tests import Source, sources
 
@@ -213,8 +213,31 @@ def a_login_during_a_busy_script_leaves_no_verdict_for_the_next() -> None:
         assert client.receive() == b"OK"
 
 
+def requests_during_a_busy_script_leave_no_memory_behind() -> None:
+    with Cluster(1, namespaces=False, options=SOON) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+
+        def resident_bytes() -> int:
+            with open("/proc/%d/statm" % node.process.pid) as pages:
+                return int(pages.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+
+        caller, other = Client(node.address), Client(node.address)
+        caller.send("EVAL_RO", ENDLESS, 0)
+        await_busy(other)
+        before = resident_bytes()
+        for _ in range(300):
+            other.socket.sendall(b"AUTH" + b" a" * 20000 + b"\r\n")
+            assert bytes_until(other, b"\r\n").startswith(b"-ERR")
+        grown = resident_bytes() - before
+        assert grown < 32 << 20 or is_sanitized(), grown
+        assert other.call("SCRIPT", "KILL") == b"OK"
+        cluster.check_logs()
+
+
 TESTS = [a_busy_script_may_meet_a_key_that_is_due, a_busy_script_keeps_its_client_s_caching,
          the_stream_of_a_source_waits_for_a_busy_script, messages_keep_their_order_around_a_read_that_waits,
          a_stop_ends_a_busy_script_that_reads, a_pause_ends_while_a_script_is_busy,
          a_migrate_under_way_waits_for_a_busy_script,
-         a_login_during_a_busy_script_leaves_no_verdict_for_the_next]
+         a_login_during_a_busy_script_leaves_no_verdict_for_the_next,
+         requests_during_a_busy_script_leave_no_memory_behind]
