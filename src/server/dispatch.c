@@ -695,6 +695,7 @@ static enum dispatch dispatch_command(struct incoming *in)
     struct conn *c = in->conn;
     struct server *s = c->server;
     enum dispatch outcome;
+    c->is_paused = false; /* it may be refused before pause_holds() says */
     if (s->config.rename_count > 0 && c->session.user != ACL_NODE_USER && !take_meaning(in))
         return reject_renamed(in);
     if (has_large_argument(in) && judge_limits(c) == JUDGED_ASKED)

@@ -235,9 +235,24 @@ def requests_during_a_busy_script_leave_no_memory_behind() -> None:
         cluster.check_logs()
 
 
+def one_who_is_refused_after_a_pause_is_not_blocked() -> None:
+    with Cluster(1, namespaces=False, options=SOON) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        client, caller = Client(node.address), Client(node.address)
+        caller.call("CLIENT", "PAUSE", 600000, "WRITE")
+        client.send("SET", "key", 1)
+        wait_until(lambda: node.info("clients")["blocked_clients"] == "1", "the write is not held")
+        for words in (["MULTI"], ["CLIENT", "UNPAUSE"], ["EVAL_RO", SPIN, 0], ["EXEC"]):
+            caller.call(*words)
+        assert bytes_until(client, b"\r\n").startswith(b"-BUSY")
+        assert node.info("clients")["blocked_clients"] == "0"
+
+
 TESTS = [a_busy_script_may_meet_a_key_that_is_due, a_busy_script_keeps_its_client_s_caching,
          the_stream_of_a_source_waits_for_a_busy_script, messages_keep_their_order_around_a_read_that_waits,
          a_stop_ends_a_busy_script_that_reads, a_pause_ends_while_a_script_is_busy,
          a_migrate_under_way_waits_for_a_busy_script,
          a_login_during_a_busy_script_leaves_no_verdict_for_the_next,
-         requests_during_a_busy_script_leave_no_memory_behind]
+         requests_during_a_busy_script_leave_no_memory_behind,
+         one_who_is_refused_after_a_pause_is_not_blocked]
