@@ -40,6 +40,7 @@ static void serve_others(struct server *s)
     arena_init(&s->arena);
     loop_wait(s->loop, 0);
     pause_turn(s);
+    tracking_cron(s); /* the other nodes take writes meanwhile */
     listener_turn(s->listener); /* who wants to end it may have to connect first */
     io_threads_spare(s->io, s->busy.caller); /* what its link has not sent would move its reply */
     conns_turn(s);

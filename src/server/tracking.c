@@ -478,8 +478,10 @@ void tracking_cron(struct server *s)
 {
     struct tracking *t = &s->tracking;
     const struct shard_status *status = &s->status;
+    const bool is_left_behind =
+        s->busy.script != NULL && (!status->is_alone || shard_relays(s->shard));
     if (status->leader != 0 && status->service == SERVICE_FULL && !status->is_behind &&
-        status->room != ROOM_NO_FLUSH) {
+        status->room != ROOM_NO_FLUSH && !is_left_behind) {
         t->current_us = s->now_us;
     } else if (t->current_us != 0 && s->now_us - t->current_us >= CUT_OFF_US) {
         t->current_us = 0;

@@ -2,7 +2,7 @@
 import contextlib
 from typing import Sequence
 
-from avow import Client, Cluster, Node, ReplyError
+from avow import Client, Cluster, Node, ReplyError, patience
 
 Commands = Sequence[Sequence[object]]
 
@@ -87,5 +87,23 @@ def client_caching_is_for_the_next_request_or_the_rest_of_its_transaction() -> N
                 assert tracker.told() == [[b"k"]] * (is_meant == (mode == "OPTIN")), (mode, text)
 
 
+def a_node_with_a_busy_script_invalidates_all_keys() -> None:
+    """It applies nothing, while the others take writes."""
+    with Cluster(3, namespaces=False, options=["--busy-reply-threshold", "1"]) as cluster:
+        cluster.form()
+        node = cluster.followers()[0]
+        tracker, caller = Tracker(node), Client(node.address)
+        tracker.listener.socket.settimeout(patience(10))
+        tracker.call("GET", "k")
+        caller.send("EVAL_RO", "while true do end", 0)
+        assert tracker.listener.receive() == [b"message", b"__redis__:invalidate", None]
+        assert node.call("SCRIPT", "KILL") == b"OK"
+        tracker.call("GET", "k")
+        cluster.leader().call("SET", "k", 1)
+        assert tracker.told() == [[b"k"]]
+        cluster.check_logs()
+
+
 TESTS = [reads_and_writes_of_one_request_count_in_their_order, a_node_that_is_cut_off_invalidates_all_keys,
-         client_caching_is_for_the_next_request_or_the_rest_of_its_transaction]
+         client_caching_is_for_the_next_request_or_the_rest_of_its_transaction,
+         a_node_with_a_busy_script_invalidates_all_keys]
