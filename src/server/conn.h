@@ -132,6 +132,7 @@ struct conn {
     struct command_info *last_command;
     uint64_t created_ms, active_ms;   /* wall */
     uint64_t bytes_in, bytes_out, commands; /* since it came */
+    size_t returned_bytes;            /* of out: a link gave them back, and they are counted */
     uint64_t reads, pipelines, pipelined;   /* those with requests, and how many these were */
     uint64_t soft_limit_since_us;     /* 0 = below */
     uint64_t redirected_us;           /* when it was last told MOVED (shed.h) */

@@ -73,8 +73,10 @@ static bool write_output(struct conn *c)
     if (sent == STREAM_BROKEN)
         return false;
     if (sent > 0) {
-        c->server->stats.output_bytes += (uint64_t)sent;
-        c->bytes_out += (uint64_t)sent;
+        const size_t again = MIN((size_t)sent, c->returned_bytes);
+        c->returned_bytes -= again;
+        c->server->stats.output_bytes += (size_t)sent - again;
+        c->bytes_out += (size_t)sent - again;
         c->active_ms = c->server->now_ms;
         buf_consume(&c->out, (size_t)sent);
     }

@@ -165,9 +165,12 @@ static void take_back(struct conn *c, const struct io_rest *rest)
         buf_append_bytes(&out, buf_bytes(&c->out));
         buf_clear(&c->out);
         c->out = out;
+        c->returned_bytes += rest->out.size;
     }
     if (rest->in.size > 0) { /* as read_ahead() leaves it */
         buf_append_bytes(&c->in, rest->in);
+        c->server->stats.input_bytes += rest->in.size;
+        c->bytes_in += rest->in.size;
         c->missing -= MIN(c->missing, rest->in.size);
         c->waits = true;
     }

@@ -390,9 +390,30 @@ def a_closed_connection_lingers_while_its_client_reads_slowly() -> None:
             assert client.receive() == value[:size] and client.socket.recv(1) == b""
 
 
+def bytes_that_a_thread_gives_back_are_counted_once() -> None:
+    """It has a part of a reply, and requests behind one that waits."""
+    with at_a_thread() as (node, connect):
+        client, value = connect(), os.urandom(LARGE)
+        node.call("SET", "large", value)
+        first, rest = encode("GET", "large") + encode("BLPOP", "list", 0), encode("EXISTS", "k" * 150000)
+        client.socket.sendall(first)
+        wait_for(lambda: blocked(Client(node.address)) == 1, "it waits")
+        client.socket.sendall(rest)
+        time.sleep(0.2)
+        node.call("CONFIG", "SET", "io-threads", 1)
+        client.send("PING")
+        time.sleep(0.2)
+        node.call("RPUSH", "list", "x")
+        assert replies_of(client, 4) == [value, [b"list", b"x"], 0, b"PONG"]
+        counts = re.findall(rb"tot-net-(?:in|out)=(\d+)", client.call("CLIENT", "INFO"))
+        assert list(map(int, counts)) == [len(first + rest + encode("PING") + encode("CLIENT", "INFO")),
+                                          len(b"$%d\r\n%s\r\n" % (LARGE, value) + encode("list", "x") + b":0\r\n+PONG\r\n")], counts
+
+
 TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle_of_their_pipelines,
          a_connection_comes_back_while_its_script_is_busy, a_connection_that_ends_on_its_way_back_gets_all_replies,
          a_node_that_stops_waits_for_late_replies_at_a_thread, a_waiting_client_whose_end_comes_with_bytes_is_gone,
          a_closed_connection_that_lingers_has_a_client_s_descriptor,
          a_node_that_stops_waits_for_late_replies_of_closed_connections,
-         a_closed_connection_lingers_while_its_client_reads_slowly]
+         a_closed_connection_lingers_while_its_client_reads_slowly,
+         bytes_that_a_thread_gives_back_are_counted_once]
