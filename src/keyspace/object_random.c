@@ -33,7 +33,7 @@ static void go_round(struct object_cursor *cursor, uint64_t steps, struct bytes 
     }
 }
 
-/* To the first element from a hash on. SSCAN with SREM leaves a hole, all of whose hashes would lead
+/* To the first element from a hash on. SSCAN with SREM leaves a hole, whose hashes would all lead
  * to the same few elements: then another hash is drawn, outside of what is known of that hole. */
 static void seek_outside_holes(struct object *o, struct object_cursor *cursor, uint8_t space,
                                uint64_t from, struct prng *chance, struct bytes *subkey,
