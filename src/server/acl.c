@@ -187,9 +187,11 @@ void server_acl_turn(struct server *s)
         const struct acl_user *u = conn_user(c);
         if (u != NULL && (acl_user_is_free(u) || may_listen(c, u)))
             continue;
-        if (c->out.size > 0 && c->blocked == NULL) /* it may have done that itself */
-            conn_finish(c);
-        else
+        if (c->out.size == 0 || c->blocked != NULL || c->feed != NULL || c->transfer != NULL) {
             conn_close(c, u == NULL ? "its user was deleted" : "lost the right to its channels");
+            continue;
+        }
+        conn_forget_listening(c);
+        conn_finish(c); /* it may have done that itself, and gets its reply */
     }
 }

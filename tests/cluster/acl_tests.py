@@ -6,6 +6,7 @@ import subprocess
 import time
 
 from avow import Client, Cluster, ReplyError
+from snapshot_tests import wait_for
 
 
 def refused(client, *words):
@@ -110,6 +111,27 @@ def connections_of_a_deleted_user_are_closed_on_every_node():
                 pass
         assert all("user=gone" not in node.call("CLIENT", "LIST").decode() for node in cluster.nodes)
     with_three(scenario)
+
+
+def a_client_that_reads_slowly_hears_nothing_new_once_its_right_is_gone():
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("ACL", "SETUSER", "u", "on", ">p", "+@all", "~*", "&*")
+        subscriber, monitor, replica = (login(node, "u", "p") for _ in range(3))
+        subscriber.call("SUBSCRIBE", "channel")
+        monitor.call("MONITOR")
+        replica.send("PSYNC", "?", -1)
+        wait_for("the replica has its copy", lambda: "state=online" in node.call("INFO", "replication").decode())
+        for i in range(12):  # more than their sockets take
+            assert node.call("PUBLISH", "channel", b"x" * 1000000) == 1
+            node.call("SET", i, os.urandom(1000000))
+        node.call("ACL", "SETUSER", "u", "resetchannels")
+        assert node.call("PUBLISH", "channel", "secret") == 0
+        node.call("ACL", "DELUSER", "u")
+        node.call("SET", "secret", 1)
+        assert node.info("replication")["connected_slaves"] == "0"
+        assert b'"secret" "1"' not in monitor.socket.makefile("rb").read()
 
 
 def say_passwords(node):
@@ -281,6 +303,7 @@ TESTS = [
     a_user_is_everywhere_with_the_ok,
     a_database_that_is_forbidden_is_so_on_every_way,
     connections_of_a_deleted_user_are_closed_on_every_node,
+    a_client_that_reads_slowly_hears_nothing_new_once_its_right_is_gone,
     users_outlive_a_kill_and_no_file_has_their_password,
     requirepass_is_the_default_users_password_on_all_nodes,
     what_is_changed_on_one_node_counts_on_the_others_at_once,
