@@ -171,6 +171,7 @@ void relay_turn(struct consensus *c);
 
 /* health.c */
 void health_tick(struct consensus *c);
+raft_node health_successor(struct consensus *c); /* a voter that could lead now; 0 = none */
 void health_peer_broken(struct consensus *c, struct peer *p);
 
 /* peers.c */

@@ -127,11 +127,11 @@ static bool is_of_our_term(const struct consensus *c, raft_index index)
     return raft_entry_at(c->raft, index, &e) && e.term == c->term;
 }
 
-/* The voter that has applied most: more than we have, and an entry of our term; 0 = none has. */
-static raft_node without_backlog(struct consensus *c)
+/* The voter that has applied most: more than least, and an entry of our term; 0 = none has. */
+static raft_node most_applied(struct consensus *c, raft_index least)
 {
     const struct raft_set *voters = &c->config.incoming;
-    raft_index best_index = c->applied_index;
+    raft_index best_index = least;
     raft_node best = 0;
     for (uint32_t i = 0; i < voters->count; i++) {
         const raft_index index = pace_told_by(c, peer_find(c, voters->node[i]));
@@ -142,6 +142,11 @@ static raft_node without_backlog(struct consensus *c)
         }
     }
     return best;
+}
+
+raft_node health_successor(struct consensus *c)
+{
+    return most_applied(c, 0);
 }
 
 static bool has_backlog(struct consensus *c)
@@ -155,7 +160,7 @@ static bool has_backlog(struct consensus *c)
 
 static void look_at_backlog(struct consensus *c)
 {
-    const raft_node to = is_leader(c) && has_backlog(c) ? without_backlog(c) : 0;
+    const raft_node to = is_leader(c) && has_backlog(c) ? most_applied(c, c->applied_index) : 0;
     if (to == 0)
         return;
     log_warn("consensus", "this node has much of the log still to apply: handing over",

@@ -17,6 +17,7 @@
 
 struct block;
 struct consensus;
+struct kv;
 struct pending_write;
 struct state_store;
 
@@ -64,6 +65,10 @@ enum status snapshot_look(const struct snapshot_place *place, const char *path,
 enum status snapshot_verify(const struct snapshot_place *place, const char *path,
                             bool (*read)(void *context, uint64_t bytes), void *context,
                             struct error *e) MUST_CHECK;
+/* Reads some megabytes of rows for their checksums alone, from the key in *next on. That is empty
+ * at first, and again behind the last row. goes_on is asked before each, and may end it early. */
+enum status snapshot_read_rows(struct kv *kv, struct buf *next, bool (*goes_on)(void *context),
+                               void *context, struct error *e) MUST_CHECK;
 enum status snapshot_list(const struct snapshot_place *place, const char *path,
                           struct snapshot_files *files, struct error *e) MUST_CHECK;
 
@@ -72,7 +77,7 @@ void snapshot_place(const struct consensus *c, struct snapshot_place *place);
 
 /* --- sending ---------------------------------------------------------------------------------- */
 
-enum send_step { SEND_IDLE, SEND_FLUSH, SEND_CHECKPOINT, SEND_STREAM, SEND_DROP };
+enum send_step { SEND_IDLE, SEND_FLUSH, SEND_CHECKPOINT, SEND_STREAM, SEND_CHECK, SEND_DROP };
 
 /* One transfer at a time; other peers wait with snapshot_wanted. */
 struct snapshot_send {
@@ -92,6 +97,8 @@ struct snapshot_send {
     uint64_t position;          /* of the chunk being read */
     uint32_t chunk_max;
     struct buf chunk;
+    struct kv *checked;         /* the checkpoint, while its rows are read, */
+    struct buf check_from;      /* and the next of them */
     raft_index flush_to;        /* the checkpoint holds all that was committed when it began */
     uint64_t begun_us, heard_us, offered_us, moved_us;
     uint64_t budget, budget_us; /* bytes that may be sent now; when it was last filled */

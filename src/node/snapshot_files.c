@@ -11,6 +11,9 @@
 #include "kv/kv.h"
 #include "machine/verify.h"
 
+#define READ_ROWS_BYTES ((size_t)4 << 20)
+#define ROW_BYTES 64 /* what a row costs beside its own */
+
 void snapshot_files_clear(struct snapshot_files *files)
 {
     free(files->files);
@@ -164,6 +167,21 @@ enum status snapshot_look(const struct snapshot_place *place, const char *path,
     cache_free(cache);
     kv_close(kv);
     return STATUS_OK;
+}
+
+enum status snapshot_read_rows(struct kv *kv, struct buf *next, bool (*goes_on)(void *context),
+                               void *context, struct error *e)
+{
+    struct kv_iterator *rows = kv_iterate_once(kv, (struct kv_range){buf_bytes(next), BYTES_NONE});
+    bool has_row = kv_iterator_first(rows);
+    for (size_t bytes = 0; has_row && bytes < READ_ROWS_BYTES && goes_on(context);) {
+        bytes += ROW_BYTES + kv_iterator_key(rows).size + kv_iterator_value(rows).size;
+        has_row = kv_iterator_next(rows);
+    }
+    buf_set(next, has_row ? kv_iterator_key(rows) : BYTES_NONE);
+    const enum status status = kv_iterator_status(rows, e);
+    kv_iterator_free(rows);
+    return status;
 }
 
 static enum status add_listed(const struct snapshot_place *place, const char *dir,

@@ -7,7 +7,11 @@
  * node's store holds, which after a loss of its own may be nothing at all. One transfer at a time;
  * all disk work is the snapshot worker's, one chunk a job, and not more than snapshot-rate bytes a
  * second, evenly: they share loops, disks and cores with clients' writes. Whatever is lost on the
- * way is asked for again by offering anew: the answer says where to go on. */
+ * way is asked for again by offering anew: the answer says where to go on.
+ *
+ * A peer that refuses what it has got whole may have found a bad block that nobody reads here. So
+ * the checkpoint's rows are read before the DROP (CHECK). If the fault is ours, another voter has
+ * to lead and send. The state stays: with that peer out, it may be one of two copies. */
 
 #include "node/consensus_internal.h"
 
@@ -16,6 +20,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/panic.h"
+#include "kv/kv.h"
 #include "kv/state_store.h"
 
 #define SNAPSHOT_WINDOW RECEIVE_QUEUE_MAX /* chunks sent and not yet written there */
@@ -25,6 +30,7 @@
 #define GIVE_UP 50       /* election timeouts without a word */
 #define GIVE_WAY 10      /* the same, while another peer waits for a snapshot */
 #define REFUSED_MAX 5    /* a peer that refuses waits 2, 4 ... 2^this election timeouts */
+#define FAILED_MAX 2     /* failures in a row, after which one of our disk costs the office */
 #define LINGER 30        /* election timeouts that the peer has to go on behind the snapshot */
 
 /* --- in the worker ---------------------------------------------------------------------------- */
@@ -64,9 +70,33 @@ static void read_work(struct job *job)
         s->status = fail(&s->error, STATUS_IO, "%.100s is shorter than it was", file->name);
 }
 
+static bool node_goes_on(void *context)
+{
+    const struct workers_port *workers = &container_of(context, struct consensus, send)->o.workers;
+    return workers->pause == NULL || workers->pause(workers->context, 0);
+}
+
+static void check_work(struct job *job)
+{
+    struct snapshot_send *s = container_of(job, struct snapshot_send, job);
+    const struct kv_options options = {.path = s->path, .read_only = true};
+    if (s->checked == NULL)
+        s->status = kv_open(s->place.disk, &options, &s->checked, &s->error);
+    if (s->status == STATUS_OK)
+        s->status = snapshot_read_rows(s->checked, &s->check_from, node_goes_on, s, &s->error);
+}
+
+static void close_checked(struct snapshot_send *s)
+{
+    kv_close(s->checked);
+    s->checked = NULL;
+    buf_clear(&s->check_from);
+}
+
 static void drop_work(struct job *job)
 {
     struct snapshot_send *s = container_of(job, struct snapshot_send, job);
+    close_checked(s);
     s->status = state_store_drop_checkpoint(s->place.store, s->id, &s->error);
 }
 
@@ -156,6 +186,12 @@ static void note_refusal(struct consensus *c, bool ok)
     p->snapshot_after_us = ok ? 0 : c->now_us + (election_us(c) << p->snapshots_refused);
 }
 
+static void drop(struct consensus *c)
+{
+    c->send.step = SEND_DROP;
+    submit(c, drop_work);
+}
+
 static void end(struct consensus *c, bool ok)
 {
     struct snapshot_send *s = &c->send;
@@ -173,8 +209,31 @@ static void end(struct consensus *c, bool ok)
              "node=%" PRIu64 " index=%" PRIu64 " bytes=%" PRIu64 " acknowledged=%" PRIu64, s->to,
              s->about.index, s->files.bytes, s->acked);
     c->compaction.due = true;
-    s->step = SEND_DROP;
-    submit(c, drop_work);
+    if (!ok && s->ended && s->acked > 0 && s->acked == s->files.bytes)
+        s->step = SEND_CHECK;
+    else
+        drop(c);
+}
+
+static void hand_over(struct consensus *c)
+{
+    const raft_node to = is_leader(c) ? health_successor(c) : 0;
+    if (to == 0)
+        return;
+    log_warn("consensus", "this node cannot send its state: handing over", "to=%" PRIu64, to);
+    step_quietly(c, &(struct raft_input){.type = RAFT_TRANSFER, .node = to});
+}
+
+static void end_by_own_fault(struct consensus *c, const char *what)
+{
+    struct snapshot_send *s = &c->send;
+    const bool is_of_disk = s->status == STATUS_IO;
+    log_error("consensus", what, "error=\"%s\"", s->error.text);
+    s->ended = true; /* not at once again */
+    end(c, false);
+    const struct peer *p = peer_find(c, s->to);
+    if (is_of_disk && p != NULL && p->snapshots_refused >= FAILED_MAX)
+        hand_over(c);
 }
 
 /* After the transfer the pin follows the peer as long as it moves: what was written meanwhile may
@@ -343,9 +402,7 @@ static void checkpoint_ended(struct consensus *c)
         panic("the state is damaged: %s. Start this node again: it makes its state anew from its"
               " log or from another member", s->error.text);
     if (s->status != STATUS_OK) {
-        log_error("consensus", "cannot make a checkpoint", "error=\"%s\"", s->error.text);
-        s->ended = true; /* not at once again */
-        end(c, false);
+        end_by_own_fault(c, "cannot make a checkpoint");
         return;
     }
     CHECK(s->about.index >= s->flush_to);
@@ -355,6 +412,31 @@ static void checkpoint_ended(struct consensus *c)
     s->heard_us = s->budget_us = c->now_us;
     log_info("consensus", "sending a snapshot", "node=%" PRIu64 " index=%" PRIu64 " files=%u "
              "bytes=%" PRIu64, s->to, s->about.index, s->files.count, s->files.bytes);
+}
+
+static void rows_checked(struct consensus *c)
+{
+    const struct snapshot_send *s = &c->send;
+    if (s->status != STATUS_OK) {
+        log_error("consensus", "a snapshot was refused since this node's state has a bad block",
+                  "error=\"%s\"", s->error.text);
+        hand_over(c);
+    }
+    if (s->status != STATUS_OK || s->check_from.size == 0)
+        drop(c);
+}
+
+/* A piece for each chunk that might be sent: about as fast as the peer has read them. */
+static void check(struct consensus *c)
+{
+    struct snapshot_send *s = &c->send;
+    fill_budget(c);
+    if (!is_leader(c) || c->stopping) {
+        drop(c);
+    } else if (s->budget >= s->chunk_max) {
+        s->budget -= s->chunk_max;
+        submit(c, check_work);
+    }
 }
 
 static void job_results(struct consensus *c)
@@ -369,13 +451,13 @@ static void job_results(struct consensus *c)
         checkpoint_ended(c);
         return;
     case SEND_STREAM:
-        if (s->status == STATUS_OK) {
+        if (s->status == STATUS_OK)
             send_chunk(c);
-            return;
-        }
-        log_error("consensus", "cannot read a checkpoint", "error=\"%s\"", s->error.text);
-        s->ended = true; /* not at once again */
-        end(c, false);
+        else
+            end_by_own_fault(c, "cannot read a checkpoint");
+        return;
+    case SEND_CHECK:
+        rows_checked(c);
         return;
     case SEND_DROP: /* if that failed, the next start sweeps it away */
         s->step = SEND_IDLE;
@@ -396,6 +478,8 @@ void snapshot_send_turn(struct consensus *c)
         end(c, s->ended_ok);
     else if (s->step == SEND_STREAM)
         stream(c);
+    else if (s->step == SEND_CHECK)
+        check(c);
     else if (s->step == SEND_IDLE)
         start(c);
     if (s->step == SEND_FLUSH)
@@ -404,6 +488,7 @@ void snapshot_send_turn(struct consensus *c)
 
 void snapshot_send_close(struct consensus *c)
 {
+    close_checked(&c->send);
     snapshot_files_clear(&c->send.files);
     buf_clear(&c->send.about.config);
     buf_clear(&c->send.chunk);

@@ -414,6 +414,7 @@ def flipped_bits_in_a_snapshot_are_not_installed():
         assert not log_says(laggard, "a snapshot was installed")
         assert laggard.running() and leader.running(), laggard.log_tail()
         assert log_count(laggard, "receiving a snapshot") < 10, "it is sent again and again"
+        assert not log_says(leader, "cannot send its state"), "the leader took the fault for its own"
         laggard.disk.heal()
         wait_for("no snapshot came", lambda: log_says(laggard, "a snapshot was installed"), 60)
         cluster.check_equal(60)
@@ -440,6 +441,39 @@ def a_leader_that_finds_its_state_damaged_leaves_the_sending_to_another():
         cluster.check_equal(60)
         cluster.check_logs()
     with_bad_disks(scenario, options=SMALL_LOGS)
+
+
+def a_laggard_gets_in_though(harm, words):
+    """The leader's state has a fault that only a snapshot meets. It goes on, with that state."""
+    def scenario(cluster):
+        leader, laggard, other = cluster.leader(), *cluster.followers()
+        laggard.kill()
+        time.sleep(0.6)  # for an election timeout the log is kept for it
+        last = int(leader.info("raft")["raft_log_last_index"])
+        write_much(leader, 4, random.Random(8))
+        for node in (leader, other):
+            node.call("DBSIZE")  # it has applied all
+            node.call("SAVE")
+        wait_for("the logs were not cut",
+                 lambda: all(int(n.info("raft")["raft_log_first_index"]) > last + 1 for n in (leader, other)), 20)
+        harm(leader)
+        laggard.start()
+        wait_for("no snapshot came", lambda: log_says(laggard, "a snapshot was installed"), 20)
+        wait_for("the leader does not say why", lambda: log_says(leader, words), 10)
+        assert leader.running(), leader.log_tail()
+        cluster.wait_writable()
+    with_bad_disks(scenario, options=("--log-keep", "1mb", "--election-ticks", "50"))
+
+
+def a_leader_with_a_bad_block_that_nobody_reads_hands_over():
+    def harm(leader):
+        path = max(files_of(leader, "state/1", ".sst"), key=os.path.getsize)
+        flip(path, os.path.getsize(path) // 2)
+    a_laggard_gets_in_though(harm, "this node's state has a bad block")
+
+
+def a_leader_that_cannot_read_its_checkpoints_hands_over():
+    a_laggard_gets_in_though(lambda leader: leader.disk.set(FAIL, READ, "state/checkpoint"), "cannot send its state")
 
 
 @needs_mounts
@@ -486,4 +520,5 @@ TESTS = [
     unreadable_rows_end_the_node_and_it_goes_on_when_they_can_be_read,
     flipped_bits_in_a_snapshot_are_not_installed,
     a_leader_that_finds_its_state_damaged_leaves_the_sending_to_another, a_snapshot_for_which_there_is_no_room_waits_for_it,
+    a_leader_with_a_bad_block_that_nobody_reads_hands_over, a_leader_that_cannot_read_its_checkpoints_hands_over,
 ]
