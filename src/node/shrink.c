@@ -28,6 +28,7 @@
 #define DELETED_BYTES_MIN ((uint64_t)64 << 20) /* less is not worth a compaction */
 #define TOMBSTONES_MIN UINT64_C(1000)          /* nor are fewer */
 #define FILLING_BYTES ((uint64_t)8 << 20)      /* lost from one look to the next */
+#define FILES_TIMES 4 /* the data's size: more than its rows take, though some hold it twice */
 
 /* --- in the worker ---------------------------------------------------------------------------- */
 
@@ -137,15 +138,30 @@ static void look_done(struct job *job)
     }
 }
 
+static bool has_halved(const struct shrink *k)
+{
+    return k->live_bytes <= k->peak_bytes / 2 && k->peak_bytes - k->live_bytes >= DELETED_BYTES_MIN;
+}
+
+static void compact_all_levels(struct shrink *k)
+{
+    k->steps_left = KV_LEVELS - 1;
+    k->peak_bytes = k->live_bytes;
+}
+
+/* Only the size of the files tells of what was deleted before a restart or a snapshot. */
 void shrink_open(struct shard *s, uint64_t live_bytes)
 {
     struct kv *kv = state_store_kv(s->o.store);
+    const uint64_t used_bytes = keyspace_used_bytes(s->keyspace);
     s->shrink = (struct shrink){
-        .peak_bytes = keyspace_used_bytes(s->keyspace),
+        .peak_bytes = s->state_bytes / FILES_TIMES >= used_bytes ? s->state_bytes : used_bytes,
         .live_bytes = live_bytes,
         .short_bytes = UINT64_MAX,
         .is_released = shrink_release(&s->o, kv, MIN(live_bytes, s->state_bytes)),
     };
+    if (has_halved(&s->shrink))
+        compact_all_levels(&s->shrink);
 }
 
 void shrink_flush_begins(struct shard *s)
@@ -156,16 +172,12 @@ void shrink_flush_begins(struct shard *s)
 void shrink_flush_ended(struct shard *s, const struct flush *f)
 {
     struct shrink *k = &s->shrink;
-    const bool has_halved =
-        f->live_bytes <= k->peak_bytes / 2 && k->peak_bytes - f->live_bytes >= DELETED_BYTES_MIN;
     const bool is_short = f->is_short_of_space || s->space_own != SPACE_PLENTY;
     k->live_bytes = f->live_bytes;
-    if (f->live_bytes == UINT64_MAX) {
+    if (f->live_bytes == UINT64_MAX)
         k->steps_left = 0;
-    } else if (has_halved || (is_short && f->tombstones > 0)) {
-        k->steps_left = KV_LEVELS - 1;
-        k->peak_bytes = f->live_bytes;
-    }
+    else if (has_halved(k) || (is_short && f->tombstones > 0))
+        compact_all_levels(k);
     k->tombstones += f->tombstones;
     if (k->tombstones >= MAX(f->state_rows / 2, TOMBSTONES_MIN))
         k->steps_left = MAX(k->steps_left, 1);

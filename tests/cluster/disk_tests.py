@@ -381,6 +381,29 @@ def deleted_rows_go_when_room_returns_after_the_last_flush():
         cluster.check_logs()
 
 
+def deleted_rows_go_after_a_restart_without_a_write():
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        keys = ["key:%d" % i for i in range(1600)]
+        client = Client(node.address)
+        for key in keys:
+            client.send("SET", key, os.urandom(50000))
+        assert all(client.receive() == b"OK" for _ in keys)
+        for words in (["PING"], ["DEL", *keys[1:]]):
+            client.call(*words)
+            node.terminate()  # its flush is the last thing that it does
+            node.start()
+            cluster.wait_ready(node)
+            client = Client(node.address)
+        end = time.monotonic() + 10
+        while sum(node.tables().values()) > 8 << 20:
+            assert time.monotonic() < end, node.tables()
+            time.sleep(0.1)
+        assert client.call("STRLEN", keys[0]) == 50000
+        cluster.check_logs()
+
+
 @needs_mounts
 def a_disk_that_fills_while_the_log_is_given_back_does_not_end_the_node():
     """Sizes at which the reserve is reached while RocksDB writes what stays of the log anew."""
@@ -474,6 +497,7 @@ def a_reserve_that_is_not_there_stops_writes_alone():
 
 
 TESTS = [
+    deleted_rows_go_after_a_restart_without_a_write,
     a_full_disk_refuses_writes_and_loses_nothing, a_leader_with_a_full_disk_hands_over_and_catches_up_later,
     a_full_disk_is_left_by_deleting, three_full_disks_are_left_by_deleting,
     a_full_disk_is_left_by_deleting_few_large_keys_among_many, compactions_wait_for_room_also_after_a_restart,
