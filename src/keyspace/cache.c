@@ -152,10 +152,11 @@ void cache_read_failed(const struct error *e)
 {
     if (e->status == STATUS_CORRUPT)
         panic("the state is damaged: %s. Start this node again: it makes its state anew from its"
-              " log or from another member", e->text);
+              " log or from another member. The only voter cannot once its log was cut: restore a"
+              " backup", e->text);
     panic("cannot read the state: %s. Look after the disk, then start it again; if a row stays"
-          " unreadable, remove the folder 'state' alone: it is made anew from another member",
-          e->text);
+          " unreadable and another voter has the state, remove the folder 'state' alone: it is made"
+          " anew from there", e->text);
 }
 
 struct row *row_keep(struct cache *c, struct bytes key, uint32_t hash, size_t value_size)

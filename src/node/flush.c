@@ -155,6 +155,8 @@ static void done(struct job *job)
         log_error("flush", "the disk is full, trying again", "error=\"%s\"", f->error.text);
         return;
     }
+    if (f->status == STATUS_CORRUPT) /* a compaction has met a bad block */
+        cache_read_failed(&f->error);
     if (f->status != STATUS_OK) /* what lies on the disk is known only after a new start (D16) */
         panic("flush of the state failed: %s. Nothing is lost, the log holds it; look after the"
               " disk, then start it again", f->error.text);

@@ -83,6 +83,18 @@ static void export_state(struct rdb_save *r, struct kv *kv)
     cache_free(cache);
 }
 
+/* A bad block would end the process in the export, and a lone voter has nothing to gain by that. */
+static void read_all_rows(struct rdb_save *r, struct kv *kv)
+{
+    struct buf next = {0};
+    do {
+        struct error e;
+        if (snapshot_read_rows(kv, &next, is_wanted, r, &e) != STATUS_OK)
+            r->status = fail(&r->error, e.status, "%s", e.text);
+    } while (r->status == STATUS_OK && next.size > 0);
+    buf_clear(&next);
+}
+
 static enum status check_author(struct disk *disk, const char *path, bool *is_ours, struct error *e)
 {
     struct buf head = {0};
@@ -134,7 +146,10 @@ static void write_work(struct job *job)
         r->status = kv_open(disk, &options, &kv, &r->error);
     if (r->status != STATUS_OK)
         return;
-    export_state(r, kv);
+    if (r->is_lone)
+        read_all_rows(r, kv);
+    if (r->status == STATUS_OK)
+        export_state(r, kv);
     kv_close(kv);
     if (r->status == STATUS_OK)
         r->status = disk_sync(disk, r->part, &r->error);

@@ -377,6 +377,24 @@ def a_lone_voter_with_a_damaged_state_throws_nothing_away():
         cluster.close()
 
 
+def a_bad_block_fails_the_save_of_a_lone_voter_and_does_not_end_it():
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        cluster.form()
+        write_much(node, 10, random.Random(9))
+        node.call("SAVE")
+        path = max(files_of(node, "state/1", ".sst"), key=os.path.getsize)
+        position = os.path.getsize(path) * 3 // 4
+        flip(path, position)
+        try:
+            raise AssertionError("a save of a bad block answered %r" % node.call("SAVE"))
+        except ReplyError as e:
+            assert "checksum mismatch" in str(e), e
+        flip(path, position)
+        assert node.call("SAVE") == b"OK"
+        cluster.check_logs()
+
+
 def unreadable_rows_end_the_node_and_it_goes_on_when_they_can_be_read():
     def scenario(cluster):
         chance = random.Random(4)
@@ -518,7 +536,7 @@ TESTS = [
     damage_that_a_save_finds_is_known_to_the_next_start,
     a_state_that_is_gone_is_made_anew, a_lone_voter_with_a_damaged_state_throws_nothing_away,
     unreadable_rows_end_the_node_and_it_goes_on_when_they_can_be_read,
-    flipped_bits_in_a_snapshot_are_not_installed,
+    flipped_bits_in_a_snapshot_are_not_installed, a_bad_block_fails_the_save_of_a_lone_voter_and_does_not_end_it,
     a_leader_that_finds_its_state_damaged_leaves_the_sending_to_another, a_snapshot_for_which_there_is_no_room_waits_for_it,
     a_leader_with_a_bad_block_that_nobody_reads_hands_over, a_leader_that_cannot_read_its_checkpoints_hands_over,
 ]
