@@ -149,6 +149,7 @@ struct shrink {
     uint64_t short_bytes; /* free at the last look, if space was short since; else UINT64_MAX */
     uint64_t look_us, warn_us; /* the next, at the earliest */
     uint32_t steps_left;
+    uint32_t steps_put_off; /* until a flush without graves */
     bool is_released; /* false: compactions may be held */
     bool is_looking;  /* the worker has look */
     struct shrink_look look;

@@ -174,9 +174,11 @@ void shrink_flush_ended(struct shard *s, const struct flush *f)
     struct shrink *k = &s->shrink;
     const bool is_short = f->is_short_of_space || s->space_own != SPACE_PLENTY;
     k->live_bytes = f->live_bytes;
-    if (f->live_bytes == UINT64_MAX)
-        k->steps_left = 0;
-    else if (has_halved(k) || (is_short && f->tombstones > 0))
+    const bool has_graves = f->live_bytes == UINT64_MAX;
+    const uint32_t steps = MAX(k->steps_left, k->steps_put_off);
+    k->steps_left = has_graves ? 0 : steps;
+    k->steps_put_off = has_graves ? steps : 0;
+    if (!has_graves && (has_halved(k) || (is_short && f->tombstones > 0)))
         compact_all_levels(k);
     k->tombstones += f->tombstones;
     if (k->tombstones >= MAX(f->state_rows / 2, TOMBSTONES_MIN))

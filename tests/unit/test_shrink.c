@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/mailbox.h"
+#include "keyspace/cache.h"
 #include "kv/kv_backend.h"
 #include "node/wire.h"
 #include "shard_world.h"
@@ -197,6 +198,30 @@ static void what_was_deleted_on_a_full_disk_goes_though_some_room_is_back(void *
     sw_clear(&w);
 }
 
+static void compactions_that_waited_for_graves_go_on_after_them(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    change(&w, "INCR", 0, KEYS);
+    be_nearly_full(&w, RESERVE_BYTES / 4 + 20000);
+    change(&w, "DEL", 0, 1);
+    w.space_own = SPACE_PLENTY;
+    w.status_due = true;
+    sw_settle(&w);
+    kv_mem_disk_set_space(w.disk, RESERVE_BYTES + 1);
+    for (int i = 0; i <= CACHE_RANGES_MAX; i++) { /* the last grave waits for a flush */
+        sw_write(&w, NULL, "SETBIT sparse 4000000000 1");
+        sw_write(&w, NULL, "DEL sparse");
+    }
+    pass_seconds(&w, 5);
+    assert_int_equal(compactions, 0);
+    kv_mem_disk_set_space(w.disk, 2 * RESERVE_BYTES);
+    pass_seconds(&w, 10);
+    assert_int_equal(compactions, LEVELS);
+    sw_clear(&w);
+}
+
 static void no_compaction_races_with_what_fills_the_disk(void **state)
 {
     (void)state;
@@ -339,6 +364,7 @@ int main(void)
         cmocka_unit_test(held_compactions_go_on_without_another_flush),
         cmocka_unit_test(a_full_disk_is_compacted_to_the_last_level_within_the_reserve),
         cmocka_unit_test(what_was_deleted_on_a_full_disk_goes_though_some_room_is_back),
+        cmocka_unit_test(compactions_that_waited_for_graves_go_on_after_them),
         cmocka_unit_test(no_compaction_races_with_what_fills_the_disk),
         cmocka_unit_test(a_snapshot_waits_for_a_look_at_the_compactions),
         cmocka_unit_test(a_flush_pauses_where_compactions_lack_room),
