@@ -36,6 +36,7 @@ struct mover {
     bool copies, replaces;
     bool any;        /* a key was there */
     bool is_ready;   /* target is this job's */
+    bool has_sent;   /* and has taken a key */
     struct buf said; /* the first thing that went wrong, as an error reply */
 };
 
@@ -51,6 +52,12 @@ __attribute__((format(printf, 2, 3))) static bool stop(struct mover *m, const ch
     if (m->said.size == 0)
         buf_append_string(&m->said, text);
     return false;
+}
+
+/* Its own code, such as CLUSTERDOWN, would tell the client that nothing was done. */
+static void node_refused(struct mover *m, const char *error)
+{
+    stop(m, m->has_sent ? "IOERR keys were sent, then this node said: %s" : "%s", error);
 }
 
 static void drop_target(struct mover *m)
@@ -87,7 +94,7 @@ static redisReply *hear_node(struct mover *m)
     }
     if (reply->type != REDIS_REPLY_ERROR)
         return reply;
-    stop(m, "%s", reply->str);
+    node_refused(m, reply->str);
     freeReplyObject(reply);
     return NULL;
 }
@@ -127,7 +134,7 @@ static bool take_value(struct mover *m, struct key *k, redisReply *said[static 3
     for (size_t i = 0; i < 3; i++) {
         right = right && said[i] != NULL && said[i]->type != REDIS_REPLY_ERROR;
         if (said[i] != NULL && said[i]->type == REDIS_REPLY_ERROR)
-            stop(m, "%s", said[i]->str);
+            node_refused(m, said[i]->str);
     }
     if (k->value != NULL)
         freeReplyObject(k->value);
@@ -190,14 +197,16 @@ static enum deleted delete_keys(struct mover *m, const struct key *keys, size_t 
     for (size_t i = 0; i < count; i++)
         if (keys[i].is_sent)
             right = right && tell_node(m, "DEL", keys[i].name);
-    right = right && tell_node(m, "EXEC", NULL) && pass_over(m, 1 + sent);
+    right = right && tell_node(m, "EXEC", NULL);
+    if (right)
+        pass_over(m, 1 + sent); /* if one is refused, so is EXEC */
     redisReply *done = right ? hear_node(m) : NULL;
     enum deleted outcome = done == NULL                      ? FAILED
                            : done->type == REDIS_REPLY_ARRAY ? DELETED
                                                              : CHANGED;
     for (size_t i = 0; outcome == DELETED && i < done->elements; i++)
         if (done->element[i]->type == REDIS_REPLY_ERROR) {
-            stop(m, "%s", done->element[i]->str);
+            node_refused(m, done->element[i]->str);
             outcome = FAILED;
         }
     if (outcome == FAILED)
@@ -309,6 +318,7 @@ static bool send_keys(struct mover *m, struct key *keys, size_t count)
         if (redisGetReply(m->target, (void **)&reply) != REDIS_OK)
             return lost_target(m, "reading");
         keys[i].is_sent = reply->type != REDIS_REPLY_ERROR;
+        m->has_sent = m->has_sent || keys[i].is_sent;
         if (!keys[i].is_sent)
             stop(m, "ERR Target instance replied with error: %s (key '%.100s')", reply->str,
                  keys[i].name->str);
@@ -374,12 +384,12 @@ static bool move_some(struct mover *m, struct key *keys, size_t count)
     return right;
 }
 
-/* How many of the keys go together. */
+/* How many of the keys go together; 0: the node does not tell. */
 static size_t count_fitting(struct mover *m, const struct key *keys, size_t count)
 {
     long long bytes = 0;
     size_t fitting = 0;
-    bool is_over = false;
+    bool is_over = false, right = true;
     if (count == 1)
         return 1;
     for (size_t i = 0; i < count; i++)
@@ -390,12 +400,13 @@ static size_t count_fitting(struct mover *m, const struct key *keys, size_t coun
         redisReply *reply = hear_node(m);
         if (reply == NULL && m->node->err != 0)
             return 0;
+        right = right && reply != NULL;
         bytes += reply != NULL && reply->type == REDIS_REPLY_INTEGER ? reply->integer : 0;
         is_over = is_over || (i > 0 && bytes > BYTES_AT_ONCE);
         fitting += !is_over;
         freeReplyObject(reply);
     }
-    return fitting;
+    return right ? fitting : 0;
 }
 
 static void move_all(struct mover *m)
@@ -432,7 +443,7 @@ int mover_main(void)
         parent_take_tls(job, &m.tls);
         m.copies = *word(&m, MOVER_COPY) != '\0';
         m.replaces = *word(&m, MOVER_REPLACE) != '\0';
-        m.any = m.is_ready = false;
+        m.any = m.is_ready = m.has_sent = false;
         buf_reset(&m.said);
         move_all(&m);
         const struct bytes said = m.said.size > 0 ? buf_bytes(&m.said)

@@ -12,6 +12,7 @@ from follow_tests import refusal, wait_until
 from import_tests import Source, contents, fill, sources
 from shim import DELAY, READ, BadDisk
 
+MOVERS = 16  # of a node
 PASSWORD = "not-for-the-log"
 DURABLE = ("--appendonly", "yes", "--appendfsync", "always")
 
@@ -225,6 +226,40 @@ def without_a_process_for_it_migrate_is_refused() -> None:
         assert client.call("GET", "k") == b"v"
 
 
+def hold(target: Source, *requests: tuple[Client, tuple[object, ...]]) -> None:
+    """The keys of these MIGRATEs are read, and wait at the target until CLIENT UNPAUSE."""
+    target.client.call("CLIENT", "PAUSE", 600000, "WRITE")
+    for client, (key, *options) in requests:
+        client.send("MIGRATE", *target.address, key, 0, 600000, *options)
+    wait_until(lambda: b"blocked_clients:%d\r" % len(requests) in target.client.call("INFO", "clients"), "keys are not sent")
+
+
+def answer_to(client: Client) -> str:
+    try:
+        return str(client.receive().decode())
+    except ReplyError as e:
+        return str(e)
+
+
+def a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other() -> None:
+    with Cluster(2, namespaces=False) as cluster, Source(sources()[0]) as target:
+        cluster.form()
+        node = cluster.followers()[0]
+        *clients, waiting = (Client(node.address) for _ in range(MOVERS + 1))
+        for i in range(MOVERS + 1):
+            node.call("SET", i, 1)
+        hold(target, *((client, (i,)) for i, client in enumerate(clients)))
+        waiting.send("MIGRATE", *target.address, MOVERS, 0, 5000)
+        wait_until(lambda: node.call("CLIENT", "LIST").count(b"cmd=migrate") == MOVERS + 1, "the last does not wait")
+        cluster.leader().call("RAFT", "REMOVE", node.info("raft")["raft_node_id"])
+        wait_until(lambda: "was removed" in refusal(node, "GET", 0), "it is not removed")
+        target.client.call("CLIENT", "UNPAUSE")
+        first, *others = (answer_to(client) for client in (waiting, *clients))
+        assert first.startswith("CLUSTERDOWN") and target.client.call("DBSIZE") == MOVERS, first
+        assert all(other.startswith("IOERR keys were sent, then this node said: CLUSTERDOWN") for other in others), others
+
+
 TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_does_not_move_it,
          a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody, what_is_written_meanwhile_is_not_lost,
-         a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused]
+         a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused,
+         a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other]
