@@ -166,8 +166,10 @@ static bool read_keys(struct mover *m, struct key *keys, size_t count)
     right = pass_over(m, m->copies ? 3 * count + 1 : 1);
     if (m->copies && m->node->err == 0) {
         all = hear_node(m);
-        if (all == NULL || all->elements != 3 * count)
+        if (all == NULL || all->elements != 3 * count) {
+            freeReplyObject(all);
             return stop(m, "IOERR the node did not tell its keys");
+        }
     }
     for (size_t i = 0; i < count && m->node->err == 0; i++) {
         redisReply *said[3];
@@ -425,7 +427,7 @@ static void move_all(struct mover *m)
             if (keys[i].value != NULL)
                 freeReplyObject(keys[i].value);
     }
-    if (!right && m->node->err == 0 && tell_node(m, "UNWATCH", NULL))
+    if (m->said.size > 0 && m->node->err == 0 && tell_node(m, "UNWATCH", NULL))
         pass_over(m, 1);
 }
 

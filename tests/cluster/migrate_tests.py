@@ -259,7 +259,21 @@ def a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other() -> None:
         assert all(other.startswith("IOERR keys were sent, then this node said: CLUSTERDOWN") for other in others), others
 
 
+def a_key_that_had_to_stay_does_not_fail_the_next_copy() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as target:
+        cluster.form()
+        node = cluster.nodes[0]
+        client = Client(node.address)
+        node.call("MSET", "busy", 1, "other", 1)
+        hold(target, (client, ("busy",)))
+        node.call("INCR", "busy")
+        target.client.call("CLIENT", "UNPAUSE")
+        assert "was written to while it was sent" in answer_to(client)
+        node.call("INCR", "busy")
+        assert client.call("MIGRATE", *target.address, "other", 0, 5000, "COPY") == b"OK"
+
+
 TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_does_not_move_it,
          a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody, what_is_written_meanwhile_is_not_lost,
          a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused,
-         a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other]
+         a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other, a_key_that_had_to_stay_does_not_fail_the_next_copy]
