@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "import/address.h"
 #include "import/parent.h"
 #include "machine/follow.h"
@@ -340,7 +341,8 @@ static bool is_as_sent(const struct key *k, const redisReply *sent, long long de
 /* One that was sent with others, of which one was written to before they were deleted. Without
  * REPLACE what the other server has is left as it is: its clients may have changed it. And with it
  * an equal value is sent again, not deleted: the other server may be this very cluster, where the
- * key that was sent is this one. */
+ * key that was sent is this one. One that is gone is not deleted there: another MIGRATE may have
+ * moved it. */
 static bool settle(struct mover *m, struct key *k)
 {
     for (int tries = 0; tries < TRIES_MAX; tries++) {
@@ -352,6 +354,11 @@ static bool settle(struct mover *m, struct key *k)
         if (!right)
             return false;
         k->is_sent = is_same && !m->replaces;
+        if (k->value == NULL && (deadline < 0 || (uint64_t)deadline > clock_wall_ms()))
+            return stop(m,
+                        "ERR key '%.100s' was deleted while it was sent: the target has the "
+                        "value from before",
+                        k->name->str);
         if (k->value != NULL && !k->is_sent && !m->replaces)
             return stop(m,
                         "ERR key '%.100s' was written to while it was sent: it stays, and the "

@@ -5,6 +5,7 @@
  *
  * The keys are watched from before they are read: what is deleted is what was sent. A key that was
  * written to meanwhile is sent again where REPLACE allows it, else it stays, and the reply says so.
+ * It also tells of one that was deleted meanwhile.
  * Wherever this ends, each key is whole at one end at least. */
 
 #ifndef IMPORT_MOVER_H

@@ -273,7 +273,26 @@ def a_key_that_had_to_stay_does_not_fail_the_next_copy() -> None:
         assert client.call("MIGRATE", *target.address, "other", 0, 5000, "COPY") == b"OK"
 
 
+def a_key_that_is_deleted_on_its_way_is_named() -> None:
+    """What was popped here is at the target, too. One that expires does so at both ends."""
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as target:
+        cluster.form()
+        node = cluster.nodes[0]
+        clients = [Client(node.address) for _ in range(3)]
+        for name in ("plain", "replaced"):
+            node.call("RPUSH", name, "job")
+        node.call("SET", "brief", 1, "PX", 3000)
+        hold(target, *zip(clients, (("plain",), ("replaced", "REPLACE"), ("brief",))))
+        assert node.call("LPOP", "plain") == node.call("LPOP", "replaced") == b"job"
+        wait_until(lambda: node.call("EXISTS", "brief") == 0, "it does not expire")
+        target.client.call("CLIENT", "UNPAUSE")
+        plain, replaced, brief = map(answer_to, clients)
+        assert "'plain' was deleted while" in plain and "'replaced' was deleted while" in replaced, (plain, replaced)
+        assert brief == "OK", brief
+
+
 TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_does_not_move_it,
          a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody, what_is_written_meanwhile_is_not_lost,
          a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused,
-         a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other, a_key_that_had_to_stay_does_not_fail_the_next_copy]
+         a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other, a_key_that_had_to_stay_does_not_fail_the_next_copy,
+         a_key_that_is_deleted_on_its_way_is_named]
