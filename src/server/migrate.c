@@ -3,6 +3,7 @@
 #include "base/panic.h"
 #include "command/keyspec.h"
 #include "resp/resp_write.h"
+#include "server/dispatch.h"
 #include "server/local.h"
 #include "server/pending.h"
 
@@ -102,14 +103,31 @@ static void hand_out(struct server *s)
     }
 }
 
+/* READONLY does not hold for a process of the node: it would delete keys that the source has. */
+static void break_off(struct server *s, struct mover *m, struct conn *c)
+{
+    end_job(s, m,
+            BYTES("-IOERR the cluster has begun to follow another server (REPLICAOF): the target "
+                  "may have some of the keys"));
+    dispatch_end(c);
+    child_end(s, &m->child);
+}
+
 bool migrate_ended(struct conn *c, const struct resp_request *r)
 {
     struct server *s = c->server;
-    if (r->arg_count != 2 || !bytes_equal(r->args[0], BYTES("MIGRATED")))
+    const bool is_done = r->arg_count == 2 && bytes_equal(r->args[0], BYTES("MIGRATED"));
+    if (!is_done && follow_source(s) == NULL)
         return false;
-    for (size_t i = 0; i < MOVERS_MAX; i++)
-        if (s->movers[i].child.pid != 0 && s->movers[i].child.conn == c->id)
-            end_job(s, &s->movers[i], r->args[1]);
+    for (size_t i = 0; i < MOVERS_MAX; i++) {
+        struct mover *m = &s->movers[i];
+        if (m->child.pid == 0 || m->child.conn != c->id)
+            continue;
+        if (is_done)
+            end_job(s, m, r->args[1]);
+        else
+            break_off(s, m, c);
+    }
     hand_out(s);
     return true;
 }

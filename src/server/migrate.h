@@ -24,7 +24,8 @@ struct mover {
 /* Starts movers for those that wait, ends those without work. */
 void migrate_cron(struct server *s);
 void migrate_close(struct server *s);
-/* What a mover says; false: it is a command like others, by which it reads or deletes keys. */
+/* What a mover says; false: it is a command like others, by which it reads or deletes keys.
+ * While the cluster follows a server, such a command ends the mover. */
 bool migrate_ended(struct conn *c, const struct resp_request *r);
 
 #endif

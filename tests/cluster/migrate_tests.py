@@ -8,7 +8,7 @@ import threading
 import time
 
 from avow import Client, Cluster, Node, ReplyError
-from follow_tests import refusal, wait_until
+from follow_tests import BACKLOG, is_connected, refusal, wait_until
 from import_tests import Source, contents, fill, sources
 from shim import DELAY, READ, BadDisk
 
@@ -291,8 +291,26 @@ def a_key_that_is_deleted_on_its_way_is_named() -> None:
         assert brief == "OK", brief
 
 
+def a_migrate_under_way_takes_no_key_of_a_followed_server() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as target, Source(sources()[0], *BACKLOG) as source:
+        cluster.form()
+        node = cluster.nodes[0]
+        client = Client(node.address)
+        node.call("SET", "key", "ours")
+        source.client.call("SET", "key", "theirs")
+        hold(target, (client, ("key", "REPLACE")))
+        node.call("REPLICAOF", *source.address)
+        wait_until(lambda: is_connected(node), "it does not follow")
+        target.client.call("CLIENT", "UNPAUSE")
+        answer = answer_to(client)
+        assert node.call("GET", "key") == b"theirs" and answer.startswith("IOERR"), answer
+        node.call("REPLICAOF", "NO", "ONE")
+        assert client.call("MIGRATE", *target.address, "key", 0, 5000, "REPLACE") == b"OK"
+        cluster.check_logs()
+
+
 TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_does_not_move_it,
          a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody, what_is_written_meanwhile_is_not_lost,
          a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused,
          a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other, a_key_that_had_to_stay_does_not_fail_the_next_copy,
-         a_key_that_is_deleted_on_its_way_is_named]
+         a_key_that_is_deleted_on_its_way_is_named, a_migrate_under_way_takes_no_key_of_a_followed_server]
