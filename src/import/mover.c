@@ -244,7 +244,8 @@ static bool log_in(struct mover *m)
     const char *words[] = {"AUTH", word(m, MOVER_USER), word(m, MOVER_PASSWORD)};
     if (!has_user)
         words[1] = words[2];
-    return *word(m, MOVER_PASSWORD) == '\0' || ask_target(m, has_user ? 3 : 2, words);
+    return (!has_user && *word(m, MOVER_PASSWORD) == '\0') ||
+           ask_target(m, has_user ? 3 : 2, words);
 }
 
 static bool choose_db(struct mover *m)

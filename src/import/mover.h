@@ -20,7 +20,7 @@ enum mover_word {
     MOVER_COPY, /* "" or not, as the next */
     MOVER_REPLACE,
     MOVER_USER,
-    MOVER_PASSWORD, /* "": none */
+    MOVER_PASSWORD, /* "" of no user: no login */
     MOVER_KEYS
 };
 

@@ -309,8 +309,17 @@ def a_migrate_under_way_takes_no_key_of_a_followed_server() -> None:
         cluster.check_logs()
 
 
+def a_user_without_a_password_is_logged_in() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as target:
+        cluster.form()
+        target.client.call("ACL", "SETUSER", "narrow", "on", "nopass", "~other", "+@all")
+        answer = refusal(cluster.nodes[0], "MIGRATE", *target.address, "formed", 0, 5000, "AUTH2", "narrow", "")
+        assert "NOPERM" in answer, answer
+
+
 TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_does_not_move_it,
          a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody, what_is_written_meanwhile_is_not_lost,
          a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused,
          a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other, a_key_that_had_to_stay_does_not_fail_the_next_copy,
-         a_key_that_is_deleted_on_its_way_is_named, a_migrate_under_way_takes_no_key_of_a_followed_server]
+         a_key_that_is_deleted_on_its_way_is_named, a_migrate_under_way_takes_no_key_of_a_followed_server,
+         a_user_without_a_password_is_logged_in]
