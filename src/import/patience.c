@@ -51,6 +51,21 @@ void patience_renew(struct patience *p)
     p->fails_since_us = 0;
 }
 
+redisReply *patience_ask(struct patience *p, redisContext *c, int count, const char **words)
+{
+    const struct patience before = *p;
+    redisReply *reply;
+    while ((reply = redisCommandArgv(c, count, words, NULL)) != NULL && patience_helps(reply)) {
+        if (!patience_lasts(p))
+            return reply;
+        freeReplyObject(reply);
+        patience_pause();
+    }
+    if (reply != NULL)
+        *p = before;
+    return reply;
+}
+
 redisContext *patience_connect(struct patience *p, const struct address *a, bool as_import_source,
                                struct error *e)
 {

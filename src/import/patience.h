@@ -20,6 +20,10 @@ bool patience_helps(const struct redisReply *reply);
 bool patience_lasts(struct patience *p);
 void patience_pause(void);
 void patience_renew(struct patience *p);
+/* A request that may be run twice, over a connection where none is under way: again while that may
+ * help. The last reply, the caller's; NULL: the connection is lost. It does not renew patience. */
+struct redisReply *patience_ask(struct patience *p, struct redisContext *c, int count,
+                                const char **words);
 /* NULL: the node did not come back. */
 struct redisContext *patience_connect(struct patience *p, const struct address *a,
                                       bool as_import_source, struct error *e);

@@ -33,7 +33,7 @@
 #define SAMPLE 64            /* one key of so many is compared */
 #define SIGN_US 10000000 /* well within the node's pause of expiry (IMPORT_PAUSE_MS) */
 
-enum sent { SENT_SELECT, SENT_RESTORE, SENT_DUMP, SENT_COMMAND };
+enum sent { SENT_RESTORE, SENT_DUMP, SENT_COMMAND };
 
 /* A request that waits for its reply. */
 struct request {
@@ -124,14 +124,35 @@ static void encode_select(struct target *t, uint32_t db)
     add_number(t, db);
 }
 
+static bool reconnect(struct target *t);
+static bool take_reply(struct target *t);
+
+/* It is waited for: what came behind a refused one would go into another database. So all keys
+ * that are under way in a lane are of one. */
 static bool select_db(struct target *t, uint32_t db)
 {
+    char digits[INT64_DIGITS];
+    const char *words[] = {"SELECT", digits};
+    redisReply *reply = NULL;
     if (t->lane->has_selected && t->lane->selected == db)
         return true;
-    encode_select(t, db);
-    t->lane->has_selected = true;
+    while (t->lane->count > 0)
+        if (!take_reply(t))
+            return false;
+    snprintf(digits, sizeof(digits), "%u", db);
+    while ((reply = patience_ask(&t->patience, t->lane->c, 2, words)) == NULL)
+        if (!reconnect(t))
+            return false;
+    t->lane->has_selected = reply->type != REDIS_REPLY_ERROR;
     t->lane->selected = db;
-    return put(t, &(struct request){.sent = SENT_SELECT}, buf_bytes(&t->request));
+    if (!t->lane->has_selected)
+        give_up(t,
+                reply_is_error(reply, "ERR DB index")
+                    ? "the source has more databases (raise 'databases')"
+                    : "SELECT is refused",
+                reply->str);
+    freeReplyObject(reply);
+    return t->lane->has_selected;
 }
 
 static bool send_restore(struct target *t, const struct request *r)
@@ -217,14 +238,12 @@ static const redisReply *error_in(const redisReply *reply)
     return reply->type == REDIS_REPLY_ERROR ? reply : NULL;
 }
 
-static bool on_other(struct target *t, const struct request *r, const redisReply *reply)
+static bool on_command(struct target *t, const redisReply *reply)
 {
     if ((reply = error_in(reply)) == NULL)
         return true;
     if (reply_is_error(reply, "ERR EXEC without MULTI")) /* Redis 6.2 writes such, and reads them */
         return true;
-    if (r->sent == SENT_SELECT)
-        return give_up(t, "the source has more databases (raise 'databases')", reply->str);
     return give_up(t, "a command or library of the source is refused", reply->str);
 }
 
@@ -260,7 +279,7 @@ static bool reconnect(struct target *t)
                             "the connection was lost while commands were under way, "
                             "of which some may have been executed",
                             why);
-        if (right && r->sent != SENT_SELECT)
+        if (right)
             right = r->sent == SENT_RESTORE ? send_restore(t, r) : send_dump(t, r);
         if (!right)
             forget(r);
@@ -295,7 +314,7 @@ static bool take_reply(struct target *t)
     bool right = true;
     const bool is_key = r.sent == SENT_RESTORE || r.sent == SENT_DUMP;
     const bool fails = is_key && patience_helps(reply);
-    if (!fails && r.sent != SENT_SELECT)
+    if (!fails)
         patience_renew(&t->patience);
     if (fails) {
         right = try_again(t, &r, reply);
@@ -311,8 +330,8 @@ static bool take_reply(struct target *t)
         on_dump(t, &r, reply);
         forget(&r);
     } else {
-        t->done += r.sent == SENT_COMMAND;
-        right = on_other(t, &r, reply);
+        t->done++;
+        right = on_command(t, reply);
     }
     freeReplyObject(reply);
     return right;
@@ -331,7 +350,7 @@ static bool make_room(struct target *t, size_t left, size_t bytes_left)
 
 /* --- what the source brings ------------------------------------------------------------------- */
 
-/* A request puts at most two others beside itself: SELECT, and DUMP behind it. */
+/* A request puts at most one other behind itself: DUMP. */
 #define WINDOW_LEFT (WINDOW / 2)
 
 /* All that was sent over this connection is there, and what was not is on its way. */
@@ -369,7 +388,7 @@ bool target_restore(struct target *t, const struct rdb_key *key)
         tally_too_large(&t->tally, key);
         return true;
     }
-    if (!make_room_for_key(t))
+    if (!make_room_for_key(t) || !select_db(t, key->db))
         return false;
     char *memory = xmalloc(key->name.size + key->payload.size + 1);
     memcpy(memory, bytes_data(key->name), key->name.size);
@@ -528,10 +547,7 @@ bool target_select(struct target *t, uint32_t db)
         return right && add_to_batch(t, buf_bytes(&t->request), "select");
     }
     t->log_db = db;
-    do /* a new connection forgets it */
-        right = right && select_db(t, db) && target_finish(t);
-    while (right && !t->lane->has_selected);
-    return right;
+    return right && select_db(t, db);
 }
 
 /* While the source was quiet the node may have restarted, or closed the connection for its

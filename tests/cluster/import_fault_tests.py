@@ -198,8 +198,23 @@ def a_wrong_file_of_users_is_named_before_a_key_is_sent() -> None:
         assert "users: 1" in run_import("/dev/null", *arguments[1:])
 
 
+def keys_of_a_refused_database_go_into_no_other() -> None:
+    with Cluster(1) as cluster, Source(sources()[0], "--databases", "32") as source:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("FLUSHALL")
+        source.client.call("SET", "key", "of 0")
+        source.client.call("SELECT", 20)
+        source.client.call("MSET", "key", "of 20", "other", 1)
+        source.client.call("SAVE")
+        assert "more databases" in run_import(source.file("dump.rdb"), "--to", url_of(cluster), "--replace", status=1)
+        wait_until(lambda: node.info("clients")["connected_clients"] == "1", "its connections stay")
+        assert node.call("MGET", "key", "other") == [b"of 0", None]
+
+
 TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
          a_copy_outlasts_a_lost_majority, a_copy_outlasts_a_restart_of_its_node, a_value_that_cannot_be_compared_is_not_called_absent,
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
          a_node_may_restart_or_close_connections_while_the_source_is_quiet, failures_and_restarts_are_handled_without_batches_too,
-         a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing]
+         a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing,
+         keys_of_a_refused_database_go_into_no_other]
