@@ -505,16 +505,18 @@ static bool begin_batches(struct target *t, bool fits_batches)
 
 bool target_begin_replay(struct target *t, bool fits_batches)
 {
-    struct error e = {0};
+    const char *words[] = {"CLIENT", "IMPORT-SOURCE", "ON"};
     CHECK(t->lane == t->lanes && t->lane->count == 0);
+    redisReply *reply = patience_ask(&t->patience, t->lane->c, 3, words);
     t->sign_us = clock_boot_us();
     /* A lost connection is no refusal: the next one asks again. */
-    t->replays = become_import_source(t->lane->c, &e) || t->lane->c->err != 0;
+    t->replays = reply == NULL || reply->type == REDIS_REPLY_STATUS;
     if (!t->replays)
         fprintf(stderr,
                 "the node refuses CLIENT IMPORT-SOURCE (%s); going on without: a key is lost if "
                 "its deadline passes before a command arrives that moves it\n",
-                e.text);
+                address_why_not(t->lane->c, reply));
+    freeReplyObject(reply);
     return !t->replays || begin_batches(t, fits_batches);
 }
 
@@ -636,9 +638,10 @@ bool target_is_empty(struct target *t, bool *is_empty)
 /* --- the whole -------------------------------------------------------------------------------- */
 
 /* 512 MB, as Redis has it, where it does not say. */
-static uint64_t ask_bulk_max(redisContext *c)
+static uint64_t ask_bulk_max(struct target *t)
 {
-    redisReply *reply = redisCommand(c, "CONFIG GET proto-max-bulk-len");
+    const char *words[] = {"CONFIG", "GET", "proto-max-bulk-len"};
+    redisReply *reply = patience_ask(&t->patience, t->lane->c, 3, words);
     uint64_t max = (uint64_t)512 << 20;
     if (reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2)
         max = strtoull(reply->element[1]->str, NULL, 10);
@@ -653,7 +656,7 @@ struct target *target_new(const struct target_options *options, struct error *e)
     t->lane = t->lanes;
     t->lane->c = address_connect(&t->o.address, e);
     if (t->lane->c != NULL) {
-        t->bulk_max = ask_bulk_max(t->lane->c);
+        t->bulk_max = ask_bulk_max(t);
         return t;
     }
     free(t);

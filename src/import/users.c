@@ -10,6 +10,7 @@
 
 #include "base/panic.h"
 #include "import/input.h"
+#include "import/patience.h"
 
 #define BLANKS " \t"
 
@@ -44,7 +45,7 @@ static bool send_user(redisContext *c, struct line line, const char *path, struc
     memcpy(words, head, sizeof(head));
     while ((words[count] = strtok_r(NULL, BLANKS, &rest)) != NULL)
         count++;
-    redisReply *reply = redisCommandArgv(c, count, words, NULL);
+    redisReply *reply = patience_ask(&(struct patience){0}, c, count, words);
     const bool right = reply != NULL && reply->type == REDIS_REPLY_STATUS;
     if (!right)
         (void)!fail(e, STATUS_INVALID, "%s, line %u, user '%s': %s", path, line.number, name,

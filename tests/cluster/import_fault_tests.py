@@ -10,7 +10,8 @@ import threading
 import time
 from pathlib import Path
 
-from avow import Client, Cluster
+from avow import Client, Cluster, encode
+from busy_tests import ENDLESS, SOON, await_busy
 from follow_tests import BACKLOG, wait_until
 from import_tests import IMPORT, LIBRARY, Source, run_import, sources, url_of
 from replay_tests import following
@@ -212,9 +213,37 @@ def keys_of_a_refused_database_go_into_no_other() -> None:
         assert node.call("MGET", "key", "other") == [b"of 0", None]
 
 
+def an_import_waits_for_a_busy_script() -> None:
+    """The script runs when the import connects, or begins while that waits for its file."""
+    with Cluster(1, options=SOON) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        users = Path(cluster.directory, "users.acl")
+        users.write_text("user ann on\n")
+        moved = encode(["SET", "key", 1, "PXAT", 1000]) + encode(["PERSIST", "key"])
+        for is_first, sent, more in ((True, moved, ()), (False, moved, ()), (True, b"", ("--users", str(users)))):
+            node.call("FLUSHALL")
+            node.call("CONFIG", "RESETSTAT")
+            caller, other = Client(node.address), Client(node.address)
+            if is_first:
+                caller.send("EVAL_RO", ENDLESS, 0)
+                await_busy(other)
+            with subprocess.Popen([IMPORT, "-" if sent else "/dev/null", "--to", url_of(cluster), "--replace", *more],
+                                  stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as process:
+                if not is_first:
+                    wait_until(lambda: "cmdstat_config|get" in node.info("commandstats"), "it does not connect")
+                    caller.send("EVAL_RO", ENDLESS, 0)
+                    await_busy(other)
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    process.communicate(sent, timeout=0.5)
+                other.call("SCRIPT", "KILL")
+                assert process.wait(60) == 0
+            assert node.call("GET", "key") == b"1" if sent else b"ann" in node.call("ACL", "USERS")
+
+
 TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
          a_copy_outlasts_a_lost_majority, a_copy_outlasts_a_restart_of_its_node, a_value_that_cannot_be_compared_is_not_called_absent,
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
          a_node_may_restart_or_close_connections_while_the_source_is_quiet, failures_and_restarts_are_handled_without_batches_too,
          a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing,
-         keys_of_a_refused_database_go_into_no_other]
+         keys_of_a_refused_database_go_into_no_other, an_import_waits_for_a_busy_script]
