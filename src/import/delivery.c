@@ -4,6 +4,7 @@
 
 #include <hiredis/hiredis.h>
 #include <poll.h>
+#include <stdlib.h>
 
 #include "base/encode.h"
 
@@ -40,6 +41,26 @@ static bool send_request(struct delivery *d, enum follow_op op, uint64_t from,
     return true;
 }
 
+static void release_oldest(struct delivery *d)
+{
+    d->safe += d->sizes[0];
+    buf_consume(&d->held, d->sizes[0]);
+    d->count--;
+    memmove(d->sizes, d->sizes + 1, d->count * sizeof(d->sizes[0]));
+}
+
+/* The state stands there, maybe within a batch. */
+static void release_before(struct delivery *d, uint64_t position)
+{
+    while (d->count > 0 && d->safe + d->sizes[0] <= position)
+        release_oldest(d);
+    if (d->count == 0 || position < d->safe)
+        return;
+    buf_consume(&d->held, position - d->safe);
+    d->sizes[0] -= position - d->safe;
+    d->safe = position;
+}
+
 /* NULL: the node has gone. */
 static redisReply *take_reply(struct delivery *d)
 {
@@ -47,6 +68,9 @@ static redisReply *take_reply(struct delivery *d)
     d->replies_due--;
     if (redisGetReply(d->node, (void **)&reply) != REDIS_OK)
         stop(d, "the node ended the connection: %s", d->node->errstr);
+    else if (reply->type == REDIS_REPLY_ERROR &&
+             bytes_has_prefix(bytes_of(reply->str, reply->len), BYTES(FOLLOW_PARTIAL)))
+        release_before(d, strtoull(reply->str + strlen(FOLLOW_PARTIAL), NULL, 10));
     return reply;
 }
 
@@ -58,7 +82,7 @@ static void skip_replies(struct delivery *d)
 
 static bool is_given_up(const char *error)
 {
-    static const char *const codes[] = {"CLUSTERDOWN ", "UNCERTAIN ", "LOADING "};
+    static const char *const codes[] = {"CLUSTERDOWN ", "UNCERTAIN ", "LOADING ", FOLLOW_PARTIAL};
     for (size_t i = 0; i < ARRAY_COUNT(codes); i++)
         if (strncmp(error, codes[i], strlen(codes[i])) == 0)
             return true;
@@ -76,14 +100,6 @@ static enum outcome take_outcome(struct delivery *d)
     }
     freeReplyObject(reply);
     return outcome;
-}
-
-static void release_oldest(struct delivery *d)
-{
-    d->safe += d->sizes[0];
-    buf_consume(&d->held, d->sizes[0]);
-    d->count--;
-    memmove(d->sizes, d->sizes + 1, d->count * sizeof(d->sizes[0]));
 }
 
 /* Whether the state is at this position: a batch without commands is refused at any other. */

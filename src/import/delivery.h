@@ -2,7 +2,8 @@
  *
  * A request that the node gives up, as after some seconds without a majority, is sent again: the
  * end of the reader would cost the copy, and what is spooled. That is safe since a batch names its
- * position, and the requests of a node are applied in their order or never. */
+ * position, and the requests of a node are applied in their order or never. So is the rest of a
+ * batch that has used up its room (FOLLOW_PARTIAL). */
 
 #ifndef IMPORT_DELIVERY_H
 #define IMPORT_DELIVERY_H

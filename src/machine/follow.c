@@ -5,6 +5,7 @@
 
 #include "machine/follow.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/encode.h"
@@ -228,9 +229,14 @@ static void apply(struct run *run, struct exec *x, struct bytes commands)
             reply_error(x, "FOLLOW a command of the source is malformed");
             break;
         }
+        const bool had_all_room = m->room_taken == 0;
         if (r.arg_count > 0 && !is_of_the_stream(r.args[0]) &&
             !source_run(&source, r.args, (uint32_t)r.arg_count)) {
-            source_tell_refusal(&source, x, "FOLLOW");
+            if (!had_all_room &&
+                bytes_has_prefix(buf_bytes(&source.reply), BYTES("-" OVER_ROOM_TEXT)))
+                reply_errorf(x, FOLLOW_PARTIAL "%" PRIu64, m->follow.offset);
+            else
+                source_tell_refusal(&source, x, "FOLLOW");
             break;
         }
         commands = bytes_from(commands, r.consumed);

@@ -36,6 +36,10 @@ enum follow_op {
 };
 enum follow_phase { FOLLOW_WAITS, FOLLOW_COPIES, FOLLOW_STREAMS };
 
+/* An error of APPLY, with the position behind it: the commands before that have used up
+ * apply-bytes-max, and the rest is to be sent again. */
+#define FOLLOW_PARTIAL "PARTIAL "
+
 /* A source that speaks TLS is told, and kept, as rediss://host. */
 #define FOLLOW_TLS "rediss://"
 static inline const char *follow_host(const char *host, bool *is_secure)

@@ -348,7 +348,26 @@ def a_single_copy_leaves_no_writes_with_its_source() -> None:
         assert cluster.nodes[0].call("GET", "large:0") == want
 
 
+def commands_that_are_too_much_only_together_are_followed() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *BACKLOG) as source:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("CONFIG", "SET", "apply-bytes-max", "4mb")
+        for i in range(60):  # in the copy they are compressed, and fill several batches
+            source.client.call("SETBIT", i, 8000000, 1)
+        node.call("REPLICAOF", *source.address)
+        wait_until(lambda: is_connected(node), "the copy does not end", 20)
+        source.client.call("EVAL", "for i = 1, 30 do redis.call('COPY', i, 'copy', 'REPLACE') redis.call('INCR', 'n') end", 0)
+        wait_until(lambda: has_all(node, source), "the stream does not go on")
+        assert node.call("GET", "n") == b"30" and node.call("DBSIZE") == 62
+        assert source.client.call("INFO", "stats").count(b"sync_full:1\r\nsync_partial_ok:0\r") == 1
+        node.call("CONFIG", "SET", "apply-bytes-max", "1mb")
+        source.client.call("SETBIT", "large", 40000000, 1)
+        source.client.call("COPY", "large", "copy", "REPLACE")
+        wait_until(lambda: "apply-bytes-max" in node.info("replication").get("master_link_problem", ""), "it is not named")
+
+
 TESTS = [a_stock_replica_comes_to_the_same_data, what_hinders_a_cluster_to_follow_is_told,
          a_busy_source_does_not_drop_a_slow_copy, a_single_copy_leaves_no_writes_with_its_source,
          requests_that_the_leader_gives_up_are_sent_again, a_copy_and_its_backlog_outlast_hand_overs,
-         a_cluster_follows_a_server_through_changes_of_its_leader]
+         a_cluster_follows_a_server_through_changes_of_its_leader, commands_that_are_too_much_only_together_are_followed]
