@@ -31,7 +31,7 @@ enum dispatch multi_queue(struct incoming *in)
         session->has_failed = true;
         return dispatch_now(in);
     }
-    if (is_out_of_memory(in->conn->server))
+    if (!in->conn->is_mover && is_out_of_memory(in->conn->server)) /* MIGRATE makes room */
         return dispatch_reject(in, "OOM command not allowed when used memory > 'maxmemory'.");
     struct request request = dispatch_as_request(in, session->multi_db);
     pubsub_add_audience(in->conn->server, in->command, &request);

@@ -317,9 +317,22 @@ def a_user_without_a_password_is_logged_in() -> None:
         assert "NOPERM" in answer, answer
 
 
+def keys_leave_a_node_at_maxmemory() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as target:
+        cluster.form()
+        node, value = cluster.nodes[0], os.urandom(1000000)
+        for key in "abc":
+            node.call("SET", key, value)
+        node.call("CONFIG", "SET", "maxmemory", "1mb")
+        assert node.call("MIGRATE", *target.address, "a", 0, 5000, "COPY") == b"OK"
+        assert node.call("MIGRATE", *target.address, "b", 0, 5000) == b"OK"
+        assert target.client.call("MGET", "a", "b") == [value, value]
+        assert node.call("MGET", "a", "b") == [value, None]
+
+
 TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_does_not_move_it,
          a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody, what_is_written_meanwhile_is_not_lost,
          a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused,
          a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other, a_key_that_had_to_stay_does_not_fail_the_next_copy,
          a_key_that_is_deleted_on_its_way_is_named, a_migrate_under_way_takes_no_key_of_a_followed_server,
-         a_user_without_a_password_is_logged_in]
+         a_user_without_a_password_is_logged_in, keys_leave_a_node_at_maxmemory]
