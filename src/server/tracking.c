@@ -488,3 +488,9 @@ void tracking_cron(struct server *s)
         tracking_flushed(s);
     }
 }
+
+void tracking_script_ended(struct server *s)
+{
+    if (s->tracking.current_us == 0)
+        s->tracking.current_us = s->now_us;
+}

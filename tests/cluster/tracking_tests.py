@@ -2,7 +2,7 @@
 import contextlib
 from typing import Sequence
 
-from avow import Client, Cluster, Node, ReplyError, patience
+from avow import Client, Cluster, Node, ReplyError, encode, patience
 
 Commands = Sequence[Sequence[object]]
 
@@ -104,6 +104,21 @@ def a_node_with_a_busy_script_invalidates_all_keys() -> None:
         cluster.check_logs()
 
 
+def each_of_two_busy_scripts_in_a_row_invalidates_all_keys() -> None:
+    """A read between them is answered."""
+    with Cluster(3, namespaces=False, options=["--busy-reply-threshold", "1"]) as cluster:
+        cluster.form()
+        node = cluster.followers()[0]
+        tracker, endless = Tracker(node), encode(["EVAL_RO", "while true do end", 0])
+        tracker.listener.socket.settimeout(patience(10))
+        tracker.call("GET", "k")
+        tracker.socket.sendall(endless + encode(["GET", "k"]) + endless)
+        for _ in range(2):
+            assert tracker.listener.receive() == [b"message", b"__redis__:invalidate", None]
+            assert node.call("SCRIPT", "KILL") == b"OK"
+        cluster.check_logs()
+
+
 TESTS = [reads_and_writes_of_one_request_count_in_their_order, a_node_that_is_cut_off_invalidates_all_keys,
          client_caching_is_for_the_next_request_or_the_rest_of_its_transaction,
-         a_node_with_a_busy_script_invalidates_all_keys]
+         a_node_with_a_busy_script_invalidates_all_keys, each_of_two_busy_scripts_in_a_row_invalidates_all_keys]
