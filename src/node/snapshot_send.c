@@ -418,8 +418,9 @@ static void rows_checked(struct consensus *c)
 {
     const struct snapshot_send *s = &c->send;
     if (s->status != STATUS_OK) {
-        log_error("consensus", "a snapshot was refused since this node's state has a bad block",
-                  "error=\"%s\"", s->error.text);
+        log_error("consensus", s->status == STATUS_CORRUPT
+                      ? "a snapshot was refused since this node's state has a bad block"
+                      : "cannot read a checkpoint", "error=\"%s\"", s->error.text);
         hand_over(c);
     }
     if (s->status != STATUS_OK || s->check_from.size == 0)
