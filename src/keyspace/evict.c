@@ -41,6 +41,7 @@ struct evictor {
     uint32_t rows_left; /* of this choice's walks */
     struct evict_need need;
     bool is_from_front; /* of the index: the soonest keys, not a sample */
+    bool is_front_dead; /* its rows lead to no victims, and the choice cannot wait until they go */
     bool is_walking_keys; /* so it comes to rows that memory may lack */
     uint32_t lacking;   /* rows that this choice has told of, and has not got */
     uint32_t told_rows; /* of the index, that the choice before has come over so */
@@ -199,8 +200,10 @@ static bool look(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
         if (!e->need.is_urgent)
             e->rows_left -= MIN(e->rows_left - 1, (uint32_t)(value.size / ROW_BYTES));
         const bool is_index = bytes_data(key)[0] == 'X';
-        buf_set(&e->place, key);
-        buf_append_u8(&e->place, 0); /* the first key behind it */
+        if (!e->is_from_front) {
+            buf_set(&e->place, key);
+            buf_append_u8(&e->place, 0); /* the first key behind it */
+        }
         if (keyspace_database_of(k, is_index ? expiry_key_db(key) : meta_key_db(key), &selected) ==
             NULL)
             continue;
@@ -210,7 +213,7 @@ static bool look(struct evictor *e, struct keyspace *k, struct evict_rule rule, 
             note(e, k, rule, key, value);
     }
     const bool is_paused = !is_there && cursor.is_paused;
-    if (is_paused) {
+    if (is_paused && !e->is_from_front) {
         buf_set(&e->place, cursor.place);
     }
     keyspace_read_ahead(k, &cursor);
@@ -231,16 +234,16 @@ static void look_round(struct evictor *e, struct keyspace *k, struct evict_rule 
     else
         buf_append_bytes(&began, table == 'X' ? front_key(k, FRONT_DEADLINES) : start);
     e->rows_left = rows_max;
-    if (look(e, k, rule, bytes, buf_bytes(&began), end)) {
+    if (look(e, k, rule, bytes, buf_bytes(&began), end) && !e->is_from_front) {
         buf_reset(&e->place);
-        if (!e->is_from_front)
-            look(e, k, rule, bytes, start, buf_bytes(&began));
+        look(e, k, rule, bytes, start, buf_bytes(&began));
     }
     e->told_rows = 0;
     if (e->lacking > 0) {
         e->told_rows = rows_max - e->rows_left;
         forget_candidates(e);
-        buf_set(&e->place, buf_bytes(&began));
+        if (!e->is_from_front)
+            buf_set(&e->place, buf_bytes(&began));
     }
     buf_clear(&began);
 }
@@ -287,7 +290,7 @@ static void spare_the_warm(struct evictor *e, struct keyspace *k, struct evict_r
 static void find_candidates(struct evictor *e, struct keyspace *k, struct evict_rule rule)
 {
     const struct totals all = totals_of(k);
-    e->is_from_front = rule.order == EVICT_SOONEST && all.timed <= TIMED_MAX;
+    e->is_from_front = rule.order == EVICT_SOONEST && all.timed <= TIMED_MAX && !e->is_front_dead;
     const bool is_index_short = all.with_deadline + all.timed < all.keys / FEW_DEADLINES;
     const bool by_index = e->is_from_front || (rule.needs_deadline && is_index_short);
     const bool samples = rule.order != EVICT_ANY && !e->is_from_front;
@@ -306,12 +309,26 @@ static void find_candidates(struct evictor *e, struct keyspace *k, struct evict_
         spare_the_warm(e, k, rule);
 }
 
+/* A look at the front has spent all its rows on few candidates: the others are of flushed databases
+ * or due. They go by themselves, but that may take minutes. */
+static bool has_met_dead_front(const struct evictor *e)
+{
+    return e->is_from_front && e->rows_left == 0 && e->told_rows == 0 &&
+           e->count < ROWS_MAX / KEYS_SHARE && !has_enough(e, e->need.bytes);
+}
+
 uint64_t evictor_choose(struct evictor *e, struct keyspace *k, struct evict_rule rule,
                         struct evict_need need, struct bytes *names)
 {
     uint64_t chosen = 0;
+    const bool is_repeated = e->told_rows > 0;
     e->need = need;
+    e->is_front_dead = e->is_front_dead && is_repeated;
     find_candidates(e, k, rule);
+    if (need.is_urgent && !is_repeated && has_met_dead_front(e)) {
+        e->is_front_dead = true;
+        find_candidates(e, k, rule);
+    }
     buf_reset(&e->chosen);
     for (uint32_t i = 0; i < e->count && chosen < need.bytes; i++) {
         const struct candidate *c = &e->candidates[i];

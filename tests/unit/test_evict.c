@@ -279,6 +279,34 @@ static void deadlines_of_fields_neither_hide_the_soonest_keys_nor_count(void **s
     }
 }
 
+/* Rows that lead to no victim: of a flushed database until its purge, or of keys that are due. */
+static void dead_rows_before_the_soonest_keys_do_not_stop_an_urgent_choice(void **state)
+{
+    (void)state;
+    const struct evict_rule rule = {EVICT_SOONEST, true};
+    for (size_t i = 0; i < 2 * ARRAY_COUNT(cache_sizes); i++) {
+        struct world w;
+        struct bytes names;
+        fill(&w, cache_sizes[i % 2], KEYS);
+        world_begin(&w, 0);
+        for (int key = 0; key < 30000; key++)
+            set(&w, 1, key, 5000000);
+        if (i / 2 == 0)
+            keyspace_flush(w.k, 1);
+        world_end(&w);
+        world_begin(&w, i / 2 == 0 ? 0 : 5000000);
+        world_end(&w);
+        struct evictor *e = evictor_new();
+        struct evict_need need = {.bytes = 100};
+        assert_int_equal(evictor_choose(e, w.k, rule, need, &names), 0);
+        need.is_urgent = true;
+        for (int round = 0; evictor_choose(e, w.k, rule, need, &names) == 0; round++)
+            assert_true(round < 20);
+        evictor_free(e);
+        world_clear(&w);
+    }
+}
+
 static void reads_are_listed_once_and_up_to_a_bound_and_writes_are_not(void **state)
 {
     (void)state;
@@ -321,6 +349,7 @@ int main(void)
         cmocka_unit_test(a_database_in_use_stays_unless_it_is_urgent),
         cmocka_unit_test(a_large_key_in_use_stays_among_small_ones),
         cmocka_unit_test(deadlines_of_fields_neither_hide_the_soonest_keys_nor_count),
+        cmocka_unit_test(dead_rows_before_the_soonest_keys_do_not_stop_an_urgent_choice),
         cmocka_unit_test(reads_are_listed_once_and_up_to_a_bound_and_writes_are_not),
         cmocka_unit_test(keys_that_a_walk_has_chosen_are_not_read_again),
     };
