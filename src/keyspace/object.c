@@ -119,8 +119,7 @@ static bool open_hash_with_due(struct object *o, uint32_t *left)
 {
     struct keyspace *k = o->keyspace;
     if (k->is_reading || k->due_rule == DUE_IS_HIDDEN || *left == 0) {
-        keyspace_note_due(k, o->db, o->name, object_earliest(o));
-        object_hide_due(o);
+        keyspace_note_due(k, o->db, o->name, object_hide_due(o));
         if (o->count == 0)
             become_absent(o);
         return o->type != TYPE_NONE;

@@ -103,12 +103,11 @@ static bool walk_next(struct object_cursor *cursor, struct bytes *field, uint64_
 }
 
 /* The next that is due. */
-static bool walk_due(struct object_cursor *cursor, struct bytes *field)
+static bool walk_due(struct object_cursor *cursor, struct bytes *field, uint64_t *deadline)
 {
     const struct keyspace *k = cursor->object->keyspace;
-    uint64_t deadline;
-    while (walk_next(cursor, field, &deadline))
-        if (deadline_is_due(k, deadline))
+    while (walk_next(cursor, field, deadline))
+        if (deadline_is_due(k, *deadline))
             return true;
         else if (cursor->space == SPACE_DUE)
             return false;
@@ -140,17 +139,20 @@ bool object_hides(struct object *o, struct bytes field)
     return o->hides_due && deadline_is_due(o->keyspace, object_field_deadline(o, field));
 }
 
-void object_hide_due(struct object *o)
+uint64_t object_hide_due(struct object *o)
 {
     struct object_cursor cursor;
     struct bytes field;
+    uint64_t deadline, latest = 0;
     walk(o, &cursor);
-    while (walk_due(&cursor, &field)) {
+    while (walk_due(&cursor, &field, &deadline)) {
         CHECK(o->count > 0);
         o->count--;
+        latest = MAX(latest, deadline);
     }
     object_cursor_close(&cursor);
     o->hides_due = true;
+    return latest;
 }
 
 bool object_is_all_due(struct object *o)
@@ -159,8 +161,9 @@ bool object_is_all_due(struct object *o)
         return false;
     struct object_cursor cursor;
     struct bytes field;
+    uint64_t deadline;
     object_seek(o, &cursor, SPACE_DUE, BYTES_NONE, BACKWARD); /* the last to be due */
-    const bool is_due = walk_due(&cursor, &field);
+    const bool is_due = walk_due(&cursor, &field, &deadline);
     object_cursor_close(&cursor);
     return is_due;
 }
@@ -169,9 +172,10 @@ uint32_t object_delete_due(struct object *o, uint32_t limit)
 {
     struct object_cursor cursor;
     struct bytes field;
+    uint64_t deadline;
     uint32_t deleted = 0;
     walk(o, &cursor);
-    while (deleted < limit && walk_due(&cursor, &field)) {
+    while (deleted < limit && walk_due(&cursor, &field, &deadline)) {
         const bool was_there = object_del(o, SPACE_FIELD, field);
         CHECK(was_there);
         deleted++;

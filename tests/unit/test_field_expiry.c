@@ -323,6 +323,30 @@ static void a_reader_waits_for_due_fields_and_never_sees_them(void **state)
     check_reader(200); /* in rows */
 }
 
+/* Else it would miss a field that the next leader, whose clock may be behind, still has. */
+static void a_reader_waits_although_earlier_fields_are_due_by_the_log(void **state)
+{
+    (void)state;
+    const unsigned counts[] = {3, 200, 2000};
+    for (size_t n = 0; n < ARRAY_COUNT(counts); n++) {
+        struct world w;
+        world_open(&w, CACHE_BYTES);
+        for (unsigned i = 0; i < counts[n]; i++)
+            run(&w, "hsetex h px %d fields 1 f%u x", i < 2 ? 10 + 10 * (int)i : 1000, i);
+        w.clock_ms += 10;
+        run(&w, "set other 1");
+        check(&w, "hget h f1", "$1\r\nx\r\n");
+        assert_false(keyspace_met_due(w.keyspace, NULL));
+        w.clock_ms += 10;
+        check(&w, "hget h f1", "$-1\r\n");
+        assert_true(keyspace_met_due(w.keyspace, NULL));
+        run(&w, "set other 2");
+        check(&w, "hget h f1", "$-1\r\n");
+        assert_false(keyspace_met_due(w.keyspace, NULL));
+        world_close(&w);
+    }
+}
+
 /* A hash of which nothing is left is no key, though its row is there. */
 static void a_hash_whose_fields_are_all_due_is_absent(void **state)
 {
@@ -534,6 +558,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(fields_expire_as_in_a_plain_array),
         cmocka_unit_test(a_reader_waits_for_due_fields_and_never_sees_them),
+        cmocka_unit_test(a_reader_waits_although_earlier_fields_are_due_by_the_log),
         cmocka_unit_test(a_hash_whose_fields_are_all_due_is_absent),
         cmocka_unit_test(deadlines_go_with_dump),
         cmocka_unit_test(payloads_of_redis_7_4_are_taken),
