@@ -109,6 +109,7 @@ void keyspace_reload(struct keyspace *k)
     fronts_load(k);
     key_sizes_load(k);
     k->front_is_deadline = false;
+    memset(k->due_counts, 0, sizeof(k->due_counts));
     buf_reset(&k->expired);
     cache_set_fresh_version(k->cache, k->now_counters.next_version);
     access_reset(k->access, k->now / 1000);
@@ -409,6 +410,7 @@ void keyspace_savepoint_roll_back(struct keyspace *k)
     if (k->savepoint_count == 0)
         key_sizes_settle(k);
     k->front_is_deadline = false;
+    memset(k->due_counts, 0, sizeof(k->due_counts));
     k->settings_version++;
 }
 

@@ -51,6 +51,15 @@ struct graves {
     struct buf found;        /* by the last survey, and not purged yet */
 };
 
+/* What reads have counted of a large hash, kept true while its fields are deleted in portions. */
+#define DUE_COUNTS 16
+struct due_count {
+    uint64_t version; /* 0: of none */
+    uint64_t until;   /* count fields have a deadline up to it, */
+    uint64_t latest;  /* and none of them one after this */
+    uint64_t count;
+};
+
 struct keyspace {
     struct cache *cache;
     uint8_t hash_key[SIPHASH_KEY_SIZE];
@@ -94,6 +103,7 @@ struct keyspace {
     uint64_t deadlines_set; /* expire_deadlines_set() */
     uint64_t deadlines_searched; /* the same at the last expire_next_deadline() */
     bool search_goes_on;
+    struct due_count due_counts[DUE_COUNTS]; /* the last used first */
 
     struct key_sizes sizes;
 

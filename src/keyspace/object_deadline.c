@@ -30,6 +30,32 @@ static void count_timed(struct object *o, bool more)
     put_le64(o->fields + TIMED, more ? timed + 1 : timed - 1);
 }
 
+static bool is_large(const struct object *o)
+{
+    return !object_is_packed(o) && get_le64(o->fields + TIMED) >= DROPPED_MIN;
+}
+
+/* NULL: reads have counted nothing of it. */
+static struct due_count *due_count_of(const struct object *o)
+{
+    struct due_count *all = o->keyspace->due_counts;
+    for (size_t i = 0; !object_is_packed(o) && i < DUE_COUNTS && all[i].version != 0; i++)
+        if (all[i].version == o->version)
+            return &all[i];
+    return NULL;
+}
+
+static void keep_due_count(const struct object *o, uint64_t old, uint64_t deadline)
+{
+    struct due_count *c = due_count_of(o);
+    if (c != NULL && old != 0 && old <= c->until)
+        c->count--;
+    if (c != NULL && deadline != 0 && deadline <= c->until) {
+        c->count++;
+        c->latest = MAX(c->latest, deadline);
+    }
+}
+
 static void make_timed(struct object *o)
 {
     if (object_is_packed(o))
@@ -66,6 +92,7 @@ void object_set_field_deadline(struct object *o, struct bytes field, uint64_t de
     }
     if ((old == 0) != (deadline_ms == 0))
         count_timed(o, old == 0);
+    keep_due_count(o, old, deadline_ms);
     const uint64_t earliest = object_earliest(o); /* or before it, if that is old */
     if (deadline_ms != 0 && (earliest == 0 || deadline_ms < earliest)) {
         set_earliest(o, deadline_ms);
@@ -139,8 +166,48 @@ bool object_hides(struct object *o, struct bytes field)
     return o->hides_due && deadline_is_due(o->keyspace, object_field_deadline(o, field));
 }
 
+/* Of the fields in rows with a deadline in (after, until]; raises *latest to the last of those. */
+static uint64_t count_between(struct object *o, uint64_t after, uint64_t until, uint64_t *latest)
+{
+    struct object_cursor cursor;
+    struct bytes field;
+    uint8_t from[DEADLINE_SIZE];
+    uint64_t deadline, count = 0;
+    put_be64(from, MAX(after + 1, object_earliest(o)));
+    object_seek(o, &cursor, SPACE_DUE, bytes_of(from, sizeof(from)), FORWARD);
+    for (; walk_next(&cursor, &field, &deadline) && deadline <= until; count++)
+        *latest = MAX(*latest, deadline);
+    object_cursor_close(&cursor);
+    return count;
+}
+
+/* Goes on from what the last read has counted. Its time may be later: not all have one clock. */
+static struct due_count count_due(struct object *o)
+{
+    struct keyspace *k = o->keyspace;
+    const struct due_count *known = due_count_of(o);
+    struct due_count c = known != NULL ? *known : (struct due_count){.version = o->version};
+    if (k->now > c.until) {
+        c.count += count_between(o, c.until, k->now, &c.latest);
+    } else if (k->now < c.latest) {
+        c.count -= count_between(o, k->now, c.latest, &c.latest);
+        c.latest = k->now;
+    }
+    c.until = k->now;
+    const size_t before = known != NULL ? (size_t)(known - k->due_counts) : DUE_COUNTS - 1;
+    memmove(k->due_counts + 1, k->due_counts, before * sizeof(c));
+    return k->due_counts[0] = c;
+}
+
 uint64_t object_hide_due(struct object *o)
 {
+    if (o->keyspace->is_reading && is_large(o)) { /* in apply a script pays for the walk */
+        const struct due_count due = count_due(o);
+        CHECK(o->count >= due.count);
+        o->count -= due.count;
+        o->hides_due = true;
+        return due.latest;
+    }
     struct object_cursor cursor;
     struct bytes field;
     uint64_t deadline, latest = 0;

@@ -347,6 +347,43 @@ static void a_reader_waits_although_earlier_fields_are_due_by_the_log(void **sta
     }
 }
 
+/* 3,000 fields, of which a third each is due in 10, 11 and 12 ms, and one that stays. */
+static void open_with_large_hash(struct world *w)
+{
+    world_open(w, CACHE_BYTES);
+    for (int i = 0; i < 3000; i++)
+        run(w, "hsetex h px %d fields 1 f%d x", 10 + i % 3, i);
+    run(w, "hset h last 1");
+}
+
+static void reads_between_portions_count_due_fields_once(void **state)
+{
+    (void)state;
+    struct world w;
+    open_with_large_hash(&w);
+    w.clock_ms += 11;
+    check(&w, "hlen h", ":1001\r\n");
+    w.clock_ms -= 1; /* as for a read that goes by the log's clock */
+    check(&w, "hlen h", ":2001\r\n");
+    w.clock_ms += 1;
+    check(&w, "hlen h", ":1001\r\n");
+    for (int portion = 0; portion < 25; portion++) {
+        keyspace_entry_begin(w.keyspace, w.next_index++, 1, w.clock_ms);
+        keyspace_request_begin(w.keyspace, 1);
+        keyspace_savepoint_begin(w.keyspace);
+        expire_due(w.keyspace, 100);
+        if (portion == 5)
+            keyspace_savepoint_roll_back(w.keyspace);
+        else
+            keyspace_savepoint_end(w.keyspace);
+        keyspace_entry_end(w.keyspace);
+        const uint64_t touched = keyspace_touched(w.keyspace);
+        check(&w, "hlen h", ":1001\r\n");
+        assert_true(portion == 5 || keyspace_touched(w.keyspace) - touched < 10);
+    }
+    world_close(&w);
+}
+
 /* A hash of which nothing is left is no key, though its row is there. */
 static void a_hash_whose_fields_are_all_due_is_absent(void **state)
 {
@@ -559,6 +596,7 @@ int main(void)
         cmocka_unit_test(fields_expire_as_in_a_plain_array),
         cmocka_unit_test(a_reader_waits_for_due_fields_and_never_sees_them),
         cmocka_unit_test(a_reader_waits_although_earlier_fields_are_due_by_the_log),
+        cmocka_unit_test(reads_between_portions_count_due_fields_once),
         cmocka_unit_test(a_hash_whose_fields_are_all_due_is_absent),
         cmocka_unit_test(deadlines_go_with_dump),
         cmocka_unit_test(payloads_of_redis_7_4_are_taken),
