@@ -31,6 +31,8 @@ struct expire_look {
 uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
                              const struct missing_rows *missing);
 
+#define DUE_NO_KEY UINT32_MAX /* in place of a database, of which none has that number */
+
 /* One name of keyspace_met_due(), taken from the reader; it may be nonsense (its failed). */
 struct due_name {
     uint32_t db; /* internal number */

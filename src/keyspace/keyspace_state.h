@@ -133,6 +133,11 @@ static inline bool deadline_is_due(const struct keyspace *k, uint64_t deadline)
     return deadline != 0 && deadline <= k->now && k->due_rule != DUE_STAYS;
 }
 void keyspace_note_due(struct keyspace *k, uint32_t db, struct bytes name, uint64_t deadline);
+/* The same without a key: the entry only takes the log clock past the deadline. */
+static inline void keyspace_await_clock(struct keyspace *k, uint64_t deadline)
+{
+    keyspace_note_due(k, DUE_NO_KEY, BYTES_NONE, deadline);
+}
 
 /* The rows of the expiry index: of each key that is due once, or has a field that is, the first
  * time. meta_row_key: db, pos and name are the same bytes there. */

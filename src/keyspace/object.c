@@ -119,7 +119,11 @@ static bool open_hash_with_due(struct object *o, uint32_t *left)
 {
     struct keyspace *k = o->keyspace;
     if (k->is_reading || k->due_rule == DUE_IS_HIDDEN || *left == 0) {
-        keyspace_note_due(k, o->db, o->name, object_hide_due(o));
+        const uint64_t due_by = object_hide_due(o);
+        if (object_has_many_deadlines(o))
+            keyspace_await_clock(k, due_by);
+        else
+            keyspace_note_due(k, o->db, o->name, due_by);
         if (o->count == 0)
             become_absent(o);
         return o->type != TYPE_NONE;

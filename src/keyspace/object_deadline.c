@@ -30,7 +30,7 @@ static void count_timed(struct object *o, bool more)
     put_le64(o->fields + TIMED, more ? timed + 1 : timed - 1);
 }
 
-static bool is_large(const struct object *o)
+bool object_has_many_deadlines(const struct object *o)
 {
     return !object_is_packed(o) && get_le64(o->fields + TIMED) >= DROPPED_MIN;
 }
@@ -201,7 +201,7 @@ static struct due_count count_due(struct object *o)
 
 uint64_t object_hide_due(struct object *o)
 {
-    if (o->keyspace->is_reading && is_large(o)) { /* in apply a script pays for the walk */
+    if (o->keyspace->is_reading && object_has_many_deadlines(o)) { /* apply pays for its walk */
         const struct due_count due = count_due(o);
         CHECK(o->count >= due.count);
         o->count -= due.count;

@@ -57,6 +57,8 @@ static inline uint64_t object_earliest(const struct object *o)
 bool object_hides(struct object *o, struct bytes field);
 /* Fields that are due are no longer seen or counted. Returns a time by which all were due. */
 uint64_t object_hide_due(struct object *o);
+/* Of a timed hash: too many to be deleted in one request, should all come due. */
+bool object_has_many_deadlines(const struct object *o);
 /* A large hash has no field that is not due: it can be dropped as a whole. */
 bool object_is_all_due(struct object *o);
 /* Deletes up to limit fields that are due; returns how many. o is to be saved. */

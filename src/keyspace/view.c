@@ -31,7 +31,7 @@ static void add_key(struct keyspace *k, uint32_t db, struct bytes name, struct b
         buf_append_sized(prefixes, bytes_of(items, sizeof(items)));
 }
 
-/* One is enough: the entry that expires it takes the log clock past the others. */
+/* One is enough: its entry takes the log clock past the others. Not by name: it may be huge. */
 static void note_first_due(struct keyspace *k)
 {
     uint8_t from[9] = {'X'}, to[9] = {'X'};
@@ -44,8 +44,7 @@ static void note_first_due(struct keyspace *k)
     cache_cursor_open(k->cache, &cursor, bytes_of(from, sizeof(from)), bytes_of(to, sizeof(to)),
                       FORWARD);
     if (cache_cursor_next(&cursor, &key, &value))
-        keyspace_note_due(k, expiry_key_db(key), bytes_from(key, EXPIRY_KEY_NAME),
-                          get_be64(bytes_data(key) + 1));
+        keyspace_await_clock(k, get_be64(bytes_data(key) + 1));
     cache_cursor_close(&cursor);
 }
 

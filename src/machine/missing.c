@@ -90,7 +90,8 @@ static void of_due_names(struct machine *m, struct bytes all, const struct missi
         const struct due_name due = expire_read_name(&names);
         if (names.failed)
             return;
-        keyspace_tell_missing(m->keyspace, due.db, due.name, no_elements, missing);
+        if (due.db != DUE_NO_KEY)
+            keyspace_tell_missing(m->keyspace, due.db, due.name, no_elements, missing);
     }
 }
 

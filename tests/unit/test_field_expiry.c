@@ -15,6 +15,8 @@
 #include "keyspace/cache.h"
 #include "keyspace/expire.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/object.h"
+#include "keyspace/view.h"
 #include "seed.h"
 
 #define CACHE_BYTES (64 << 20)
@@ -356,6 +358,40 @@ static void open_with_large_hash(struct world *w)
     run(w, "hset h last 1");
 }
 
+/* All nodes would delete all its due fields in one entry. */
+static void a_reader_does_not_name_a_large_hash(void **state)
+{
+    (void)state;
+    struct world w;
+    struct buf names = {0};
+    struct reader reader;
+    open_with_large_hash(&w);
+    w.clock_ms += 12;
+    check(&w, "hlen h", ":1\r\n");
+    keyspace_read_begin(w.keyspace, w.clock_ms);
+    struct object o;
+    object_open(w.keyspace, 0, BYTES("h"), &o);
+    object_close(&o);
+    assert_true(keyspace_met_due(w.keyspace, &names));
+    keyspace_read_end(w.keyspace);
+    keyspace_read_begin(w.keyspace, w.clock_ms);
+    view_close(view_open_state(w.keyspace));
+    assert_true(keyspace_met_due(w.keyspace, &names));
+    keyspace_read_end(w.keyspace);
+
+    keyspace_entry_begin(w.keyspace, w.next_index++, 1, w.clock_ms);
+    keyspace_request_begin(w.keyspace, 1);
+    for (reader_init(&reader, buf_bytes(&names)); reader_left(&reader) > 0;) {
+        const struct due_name due = expire_read_name(&reader);
+        assert_false(expire_key(w.keyspace, due.db, due.name));
+    }
+    keyspace_entry_end(w.keyspace);
+    check(&w, "hlen h", ":1\r\n");
+    assert_false(keyspace_met_due(w.keyspace, NULL));
+    buf_clear(&names);
+    world_close(&w);
+}
+
 static void reads_between_portions_count_due_fields_once(void **state)
 {
     (void)state;
@@ -596,6 +632,7 @@ int main(void)
         cmocka_unit_test(fields_expire_as_in_a_plain_array),
         cmocka_unit_test(a_reader_waits_for_due_fields_and_never_sees_them),
         cmocka_unit_test(a_reader_waits_although_earlier_fields_are_due_by_the_log),
+        cmocka_unit_test(a_reader_does_not_name_a_large_hash),
         cmocka_unit_test(reads_between_portions_count_due_fields_once),
         cmocka_unit_test(a_hash_whose_fields_are_all_due_is_absent),
         cmocka_unit_test(deadlines_go_with_dump),
