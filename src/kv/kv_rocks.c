@@ -250,6 +250,8 @@ enum status kv_rocks_open(struct disk *d, const struct kv_options *options, stru
         rocks_fit_compactions(k);
         status = sweep_ingest_dir(d, k, e);
     }
+    if (status == STATUS_OK && !k->wal && !k->read_only)
+        status = rocks_leave_number_zero(k, e);
     if (status != STATUS_OK) {
         rocks_free(k);
         return status;

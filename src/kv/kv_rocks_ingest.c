@@ -2,7 +2,11 @@
  *
  * Within one SST all rows and range tombstones get the same sequence number. So ranges go into a
  * file of their own, ingested by the same call before the rows: RocksDB numbers overlapping files
- * of one call in their order and enters them by one manifest record. */
+ * of one call in their order and enters them by one manifest record.
+ *
+ * A file that overlaps no other gets the number 0, so the first leaves the database at 0. Beside a
+ * snapshot of that number, RocksDB's compactions take each row of number 0 for one that a newer
+ * row hides, and drop it. So a state that has rows never stays at 0. */
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -133,11 +137,32 @@ static enum status take_in(struct kv_rocks *k, const char *const *files, size_t 
     rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
     rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
     char *text = NULL;
+    const bool is_first = rocksdb_get_latest_sequence_number(k->db) == 0;
+    /* Beside a snapshot each file gets a new number. */
+    const rocksdb_snapshot_t *empty = is_first ? rocksdb_create_snapshot(k->db) : NULL;
     rocks_starts_change_begin(&k->starts);
     rocksdb_ingest_external_file(k->db, files, count, options, &text);
     rocks_starts_change_end(&k->starts);
+    if (is_first)
+        rocksdb_release_snapshot(k->db, empty);
     rocksdb_ingestexternalfileoptions_destroy(options);
     return rocks_read_failed(k, text, e); /* what was there before may be what is damaged */
+}
+
+/* It deletes a key that no row has. That stays in memory, so a full disk is no matter. */
+enum status rocks_leave_number_zero(struct kv_rocks *k, struct error *e)
+{
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(k->db);
+    const bool has_files = rocksdb_livefiles_count(files) > 0;
+    rocksdb_livefiles_destroy(files);
+    if (!has_files || rocksdb_get_latest_sequence_number(k->db) != 0)
+        return STATUS_OK;
+    char *text = NULL;
+    rocksdb_writeoptions_t *options = rocksdb_writeoptions_create();
+    rocksdb_writeoptions_disable_WAL(options, 1);
+    rocksdb_delete(k->db, options, "\0", 1, &text);
+    rocksdb_writeoptions_destroy(options);
+    return rocks_failed(k->path, text, e);
 }
 
 enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct error *e)

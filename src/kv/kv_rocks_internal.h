@@ -70,6 +70,8 @@ void rocks_snapshots_wait(struct kv_rocks *k);
 
 /* The ingests' part of struct kv_ops. */
 enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct error *e);
+/* At the opening: earlier builds left a state of one flush at sequence number 0. */
+enum status rocks_leave_number_zero(struct kv_rocks *k, struct error *e);
 enum status rocks_give_back(struct kv *kv, const struct kv_range *ranges, size_t count,
                             enum kv_pace pace, struct error *e);
 

@@ -1,4 +1,4 @@
-/* test_kv_levels.c -- how large RocksDB's compactions of a state are. */
+/* test_kv_levels.c -- how large RocksDB's compactions of a state are, and what they keep. */
 
 #include "test.h"
 
@@ -7,6 +7,7 @@
 
 #include "base/prng.h"
 #include "kv/kv.h"
+#include "kv/kv_rocks_internal.h"
 #include "kv_place.h"
 
 #define MIB ((uint64_t)1 << 20)
@@ -142,11 +143,64 @@ static void a_flush_above_empty_levels_makes_no_compaction_of_the_whole_state(vo
     place_close(&place);
 }
 
+/* As earlier builds did it, which leaves the database at sequence number 0. */
+static void ingest_unnumbered(struct kv *kv, const char *path, struct rows rows)
+{
+    struct kv_rocks *k = rocks_of(kv);
+    char *text = NULL;
+    rocksdb_envoptions_t *env = rocksdb_envoptions_create();
+    rocksdb_sstfilewriter_t *file = rocksdb_sstfilewriter_create(env, k->options);
+    rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
+    rocksdb_sstfilewriter_open(file, path, &text);
+    for (struct kv_row row; next_row(&rows, &row);)
+        rocksdb_sstfilewriter_put(file, rocks_chars(row.key), row.key.size, "new", 3, &text);
+    rocksdb_sstfilewriter_finish(file, &text);
+    rocksdb_ingest_external_file(k->db, &path, 1, options, &text);
+    assert_null(text);
+    assert_int_equal(rocksdb_get_latest_sequence_number(k->db), 0);
+    rocksdb_ingestexternalfileoptions_destroy(options);
+    rocksdb_sstfilewriter_destroy(file);
+    rocksdb_envoptions_destroy(env);
+}
+
+static void a_compaction_beside_a_snapshot_keeps_the_rows_of_the_first_flush(void **state)
+{
+    (void)state;
+    for (int is_of_earlier_build = 0; is_of_earlier_build < 2; is_of_earlier_build++) {
+        const struct rows rows = {0, 100, 1, BYTES("new"), ""};
+        struct place place;
+        struct kv *kv;
+        place_open(&place, PLACE_REAL, 1);
+        const struct kv_options options = {.path = place_path(&place, "db"),
+                                           .create_if_missing = true};
+        MUST(kv_open(place.disk, &options, &kv, error));
+        if (is_of_earlier_build) {
+            ingest_unnumbered(kv, place_path(&place, "first.sst"), rows);
+            kv_close(kv);
+            MUST(kv_open(place.disk, &options, &kv, error));
+        } else {
+            ingest(kv, rows);
+        }
+        struct kv *snapshot = kv_snapshot(kv);
+        overwrite_both(kv, 0, 99);
+        rocksdb_compact_range(rocks_of(kv)->db, NULL, 0, NULL, 0);
+        assert_overwritten(snapshot, 50);
+        kv_close(snapshot);
+        kv_close(kv);
+        MUST(kv_open(place.disk, &options, &kv, error));
+        for (unsigned number = 0; number < 100; number++)
+            assert_overwritten(kv, number);
+        kv_close(kv);
+        place_close(&place);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(level_0_is_compacted_with_all_files_between_its_keys),
         cmocka_unit_test(a_flush_above_empty_levels_makes_no_compaction_of_the_whole_state),
+        cmocka_unit_test(a_compaction_beside_a_snapshot_keeps_the_rows_of_the_first_flush),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
