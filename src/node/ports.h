@@ -162,4 +162,10 @@ struct workers_port {
     bool (*pause)(void *context, uint64_t us);
 };
 
+/* In a worker: jobs are to end. */
+static inline bool workers_are_stopped(const struct workers_port *w)
+{
+    return w->pause != NULL && !w->pause(w->context, 0);
+}
+
 #endif

@@ -43,7 +43,7 @@ static void checkpoint_work(struct job *job)
 static bool is_wanted(void *context)
 {
     struct rdb_save *r = context;
-    if (r->workers.pause != NULL && !r->workers.pause(r->workers.context, 0))
+    if (workers_are_stopped(&r->workers))
         r->status = fail(&r->error, STATUS_CLOSED, "this node stops");
     else if (atomic_load(&r->is_cancelled))
         r->status = fail(&r->error, STATUS_CLOSED, CANCELLED);

@@ -386,7 +386,7 @@ void reads_free_all(struct shard *s);
 /* In a worker: jobs are to end. */
 static inline bool shard_stops(const struct shard *s)
 {
-    return s->o.workers.pause != NULL && !s->o.workers.pause(s->o.workers.context, 0);
+    return workers_are_stopped(&s->o.workers);
 }
 
 /* --- fetch.c ---------------------------------------------------------------------------------- */

@@ -72,8 +72,7 @@ static void read_work(struct job *job)
 
 static bool node_goes_on(void *context)
 {
-    const struct workers_port *workers = &container_of(context, struct consensus, send)->o.workers;
-    return workers->pause == NULL || workers->pause(workers->context, 0);
+    return !workers_are_stopped(&container_of(context, struct consensus, send)->o.workers);
 }
 
 static void check_work(struct job *job)
