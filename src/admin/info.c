@@ -135,6 +135,9 @@ static void info_clients(struct server *s, struct buf *to)
     number(to, "watching_clients", all->watchers);
     number(to, "total_watched_keys", all->watched_keys);
     number(to, "clients_in_timeout_table", 0);
+    struct memory_figures data;
+    server_data_figures(s, &data);
+    number(to, "total_blocking_keys", data.waited_keys);
 }
 
 static void info_allocator(const struct memory_figures *memory, struct buf *to)
@@ -245,6 +248,7 @@ static void info_persistence(struct server *s, struct buf *to)
     seconds_or_none(to, "rdb_current_bgsave_time_sec", saving->is_running,
                     s->now_us - saving->begun_us);
     number(to, "rdb_saves", saving->count);
+    number(to, "rdb_saves_consecutive_failures", saving->failures);
     as_idle(to, "rdb_last_cow_size:0\r\nrdb_last_load_keys_expired:0\r\n"
                 "rdb_last_load_keys_loaded:0\r\n"
                 "aof_enabled:0\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n"
@@ -265,6 +269,19 @@ static struct io_thread_figures io_threads_sum(const struct server *s)
         sum.writes += one.writes;
     }
     return sum;
+}
+
+static void info_time_taken(const struct stats *stats, struct buf *to)
+{
+    const uint64_t turns = stats_rate(stats->rate_turns);
+    number(to, "eventloop_cycles", stats->turns);
+    number(to, "eventloop_duration_sum", stats->turn_us);
+    number(to, "instantaneous_eventloop_cycles_per_sec", turns);
+    number(to, "instantaneous_eventloop_duration_usec",
+           stats_rate(stats->rate_turn_us) / MAX(turns, 1));
+    number(to, "slowlog_commands_count", stats->slow_commands);
+    ratio(to, "slowlog_commands_time_ms_max", stats->slowest_us, 1000);
+    ratio(to, "slowlog_commands_time_ms_sum", stats->slow_us, 1000);
 }
 
 static void info_stats(struct server *s, struct buf *to)
@@ -297,6 +314,7 @@ static void info_stats(struct server *s, struct buf *to)
     number(to, "evicted_clients", s->stats.evicted_clients);
     struct memory_figures memory;
     server_data_figures(s, &memory);
+    number(to, "expired_subkeys", memory.expired_fields);
     number(to, "row_cache_hits", memory.hits);
     number(to, "row_cache_misses", memory.misses);
     number(to, "row_cache_passed", memory.passed);
@@ -323,6 +341,7 @@ static void info_stats(struct server *s, struct buf *to)
     number(to, "total_writes_processed", stats->writes);
     number(to, "client_query_buffer_limit_disconnections", stats->input_limit_closes);
     number(to, "client_output_buffer_limit_disconnections", stats->output_limit_closes);
+    info_time_taken(stats, to);
 }
 
 static void io_thread(struct buf *to, size_t number, const struct io_thread_figures *f)

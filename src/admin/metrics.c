@@ -46,6 +46,12 @@ static void gauge_seconds(struct buf *to, const char *name, double seconds, cons
     buf_printf(to, "%s %.6f\n", name, seconds);
 }
 
+static void counter_seconds(struct buf *to, const char *name, uint64_t us, const char *help)
+{
+    family(to, name, "counter", help);
+    buf_printf(to, "%s %.6f\n", name, (double)us / 1e6);
+}
+
 /* --- server, clients, memory ------------------------------------------------------------------ */
 
 static void metrics_server(struct server *s, struct buf *to)
@@ -57,6 +63,13 @@ static void metrics_server(struct server *s, struct buf *to)
                   "Since the process has started.");
     gauge_seconds(to, "avow_time_seconds", (double)s->now_ms / 1e3,
                   "The node's wall clock, since 1970.");
+    counter(to, "avow_data_loop_cycles_total", s->stats.turns, "Iterations of the data loop.");
+    counter_seconds(to, "avow_data_loop_seconds_total", s->stats.turn_us,
+                    "Their time, without waits for clients or the log.");
+    counter(to, "avow_slow_commands_total", s->stats.slow_commands, "Commands put into SLOWLOG.");
+    counter_seconds(to, "avow_slow_commands_seconds_total", s->stats.slow_us, "Their time.");
+    gauge_seconds(to, "avow_slow_commands_max_seconds", (double)s->stats.slowest_us / 1e6,
+                  "The longest of them.");
     struct rusage usage;
     if (getrusage(RUSAGE_SELF, &usage) != 0)
         return;
@@ -136,6 +149,9 @@ static void metrics_memory(struct server *s, struct buf *to)
     counter(to, "avow_keyspace_hits_total", memory.lookups.hits, "Keys read that were there.");
     counter(to, "avow_keyspace_misses_total", memory.lookups.misses,
             "Keys read that were not there.");
+    counter(to, "avow_expired_fields_total", memory.expired_fields,
+            "Fields of hashes whose time was over.");
+    gauge(to, "avow_blocking_keys", memory.waited_keys, "Keys that blocked clients wait for.");
     gauge(to, "avow_dataset_bytes", memory.dataset, "Logical size of all keys.");
     gauge(to, "avow_max_memory_bytes", s->settings->maxmemory, "The setting maxmemory; 0: none.");
     gauge(to, "avow_purge_pending_objects", memory.buried,
@@ -263,9 +279,9 @@ static void metrics_role(struct server *s, struct buf *to)
     gauge(to, "avow_raft_feature_level", s->consensus.level, "Feature level in force.");
     gauge(to, "avow_raft_feature_level_max", s->consensus.level_max, "The highest of this build.");
     counter(to, "avow_raft_elections_total", s->consensus.elections, "Elections begun here.");
-    family(to, "avow_raft_paced_seconds_total", "counter",
-           "Time in which writes of this node were slowed for a majority that applies late.");
-    buf_printf(to, "avow_raft_paced_seconds_total %.3f\n", (double)s->consensus.paced_ms / 1e3);
+    counter_seconds(
+        to, "avow_raft_paced_seconds_total", s->consensus.paced_ms * 1000,
+        "Time in which writes of this node were slowed for a majority that applies late.");
 }
 
 static void metrics_log(struct server *s, struct buf *to)
@@ -323,6 +339,7 @@ static void metrics_shard(struct server *s, struct buf *to)
           "Requests that have not been answered yet.");
     counter(to, "avow_flushes_total", status->flushes, "Flushes of the state.");
     counter(to, "avow_rdb_saves_total", s->saving.count, "RDB files written by SAVE and BGSAVE.");
+    gauge(to, "avow_rdb_save_failures", s->saving.failures, "Failed saves since the last good one.");
     gauge(to, "avow_rdb_save_running", s->saving.is_running, "1: an RDB file is being written.");
     gauge(to, "avow_flush_running", status->flush_running, "1: a flush is under way.");
     gauge(to, "avow_flush_failed", status->flush_failed, "1: the last failed for want of space.");

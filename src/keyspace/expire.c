@@ -156,6 +156,11 @@ uint64_t expire_deadlines_set(const struct keyspace *k)
     return k->deadlines_set;
 }
 
+uint64_t expire_fields_gone(const struct keyspace *k)
+{
+    return k->fields_expired;
+}
+
 uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
                              const struct missing_rows *missing)
 {

@@ -20,6 +20,8 @@ uint32_t expire_due(struct keyspace *k, uint32_t limit);
 
 /* How many deadlines writes gave to keys and fields since keyspace_open(). */
 uint64_t expire_deadlines_set(const struct keyspace *k);
+/* How many fields have expired since then. */
+uint64_t expire_fields_gone(const struct keyspace *k);
 
 /* Tells the rows that expire_due(limit) would read from the store at now_ms, up to missing_max of
  * them; missing may be NULL. Returns a limit with which it reads no others, and passes few rows

@@ -314,6 +314,7 @@ void keyspace_savepoint_begin(struct keyspace *k)
     copy_counters(&k->saved[k->savepoint_count].counters, &k->now_counters);
     k->saved[k->savepoint_count].expired_size = buf_bytes(&k->expired).size;
     k->saved[k->savepoint_count].size_changes = k->sizes.changes.size;
+    k->saved[k->savepoint_count].fields_expired = k->fields_expired;
     k->savepoint_count++;
 }
 
@@ -407,6 +408,7 @@ void keyspace_savepoint_roll_back(struct keyspace *k)
     copy_counters(&k->now_counters, &k->saved[k->savepoint_count].counters);
     buf_truncate(&k->expired, MIN(k->expired.size, k->saved[k->savepoint_count].expired_size));
     buf_truncate(&k->sizes.changes, k->saved[k->savepoint_count].size_changes);
+    k->fields_expired = k->saved[k->savepoint_count].fields_expired;
     if (k->savepoint_count == 0)
         key_sizes_settle(k);
     k->front_is_deadline = false;

@@ -68,6 +68,7 @@ struct keyspace {
     struct {
         struct counters counters;
         size_t expired_size, size_changes;
+        uint64_t fields_expired;
         struct buf fronts[FRONTS]; /* before they rose; empty: they have not */
     } saved[CACHE_SAVEPOINTS_MAX]; /* at each savepoint */
     uint32_t savepoint_count;
@@ -103,6 +104,7 @@ struct keyspace {
     uint64_t deadlines_set; /* expire_deadlines_set() */
     uint64_t deadlines_searched; /* the same at the last expire_next_deadline() */
     bool search_goes_on;
+    uint64_t fields_expired; /* expire_fields_gone() */
     struct due_count due_counts[DUE_COUNTS]; /* the last used first */
 
     struct key_sizes sizes;

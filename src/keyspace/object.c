@@ -130,11 +130,14 @@ static bool open_hash_with_due(struct object *o, uint32_t *left)
     }
     if (object_is_all_due(o)) {
         (*left)--;
+        k->fields_expired += o->count;
         expire_note_deleted(k, o->selected, o->name, EXPIRED_LAST_FIELDS);
         object_delete(o);
         return false;
     }
-    *left -= object_delete_due(o, *left);
+    const uint32_t deleted = object_delete_due(o, *left);
+    *left -= deleted;
+    k->fields_expired += deleted;
     expire_note_deleted(k, o->selected, o->name,
                         o->count > 0 ? EXPIRED_FIELDS : EXPIRED_LAST_FIELDS);
     object_save(o);

@@ -192,12 +192,14 @@ bool machine_waiting_origin(const struct machine *m, uint32_t n, uint64_t *node,
 /* Clients of this node's life wait, and are not served before it has made an entry in the term of
  * the last one applied. */
 bool machine_must_show_life(struct machine *m);
-/* After machine_reload(): gives waiter its record again; false: it is gone. */
+/* Keys that clients of any node wait for, or readers of this one. */
+uint64_t machine_waited_keys(const struct machine *m);
 /* The time from which on who waits may be served though no key changes; UINT64_MAX: none. */
 uint64_t machine_look_due_ms(const struct machine *m);
 /* The key of that time, as REQ_LOOK takes it; borrowed. It comes again at again_ms, unless the
  * request was applied. */
 struct bytes machine_look(struct machine *m, uint64_t again_ms);
+/* After machine_reload(): gives waiter its record again; false: it is gone. */
 bool machine_waiter_adopt(struct machine *m, uint64_t waiter, void *record);
 /* A waiter of this node's life that has no record; false: there is none. */
 bool machine_waiter_orphan(const struct machine *m, uint64_t *waiter);

@@ -544,6 +544,11 @@ bool machine_waiter_adopt(struct machine *m, uint64_t waiter, void *record)
     return true;
 }
 
+uint64_t machine_waited_keys(const struct machine *m)
+{
+    return m->waiters.keys.count;
+}
+
 bool machine_waiter_orphan(const struct machine *m, uint64_t *waiter)
 {
     struct waiter *w = waiters_first(&m->waiters);

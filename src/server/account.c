@@ -33,6 +33,9 @@ static void note_slow(const struct conn *c, const struct command_info *info, uin
         return;
     const struct slowlog_event event = {s->now_ms / 1000, took_us,        phases_now(s), words,
                                         c->address,       c->session.name};
+    s->stats.slow_commands++;
+    s->stats.slow_us += took_us;
+    s->stats.slowest_us = MAX(s->stats.slowest_us, took_us);
     slowlog_add(&s->command_logs[COMMAND_LOG_SLOW], &event, (uint64_t)s->config.slowlog_max_len);
 }
 

@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "command/glob.h"
 #include "command/secrets.h"
+#include "keyspace/expire.h"
 #include "keyspace/graveyard.h"
 #include "server/route.h"
 #include "server/tls_reload.h"
@@ -341,6 +342,7 @@ void config_resetstat(struct server *s, struct conn *c, struct exec *x)
     stats_reset(&s->stats, s->commands);
     if (s->shard != NULL) {
         s->stats.purged_before = graveyard_purged(shard_keyspace(s->shard));
+        s->stats.expired_fields_before = expire_fields_gone(shard_keyspace(s->shard));
         s->stats.lookups_before = keyspace_lookups(shard_keyspace(s->shard));
     }
     reply_ok(x);

@@ -17,6 +17,7 @@
 #include <unistd.h>
 #include "base/cgroup.h"
 #include "base/log.h"
+#include "keyspace/expire.h"
 #include "keyspace/graveyard.h"
 #include "keyspace/keyspace.h"
 #include "server/server.h"
@@ -172,6 +173,8 @@ void server_data_figures(struct server *s, struct memory_figures *memory)
     memory->lookups = keyspace_lookups(k);
     memory->lookups.hits -= s->stats.lookups_before.hits;
     memory->lookups.misses -= s->stats.lookups_before.misses;
+    memory->expired_fields = expire_fields_gone(k) - s->stats.expired_fields_before;
+    memory->waited_keys = machine_waited_keys(shard_machine(s->shard));
     memory->buried = graveyard_count(k);
     memory->purged = graveyard_purged(k) - s->stats.purged_before;
     memory->dataset = keyspace_used_bytes(k);

@@ -94,6 +94,7 @@ static void save_ended(struct server *s, const struct admin *admin)
     saving->is_cancelled = false;
     saving->took_us = s->now_us - saving->begun_us;
     saving->count += ok;
+    saving->failures = ok ? 0 : saving->failures + saving->failed;
     if (ok) {
         saving->last_ms = s->now_ms;
         saving->index = admin->index;

@@ -345,7 +345,8 @@ static void cron(struct server *s)
 
 uint64_t server_turn(struct server *s)
 {
-    s->now_us = clock_boot_us();
+    const uint64_t began_us = clock_boot_us(); /* a busy script moves now_us on */
+    s->now_us = began_us;
     s->now_ms = clock_wall_ms();
     pause_turn(s);
     cron(s);
@@ -377,7 +378,10 @@ uint64_t server_turn(struct server *s)
     conns_flush(s);
     conns_reap(s);
     arena_reset(&s->arena);
+    const uint64_t took_us = clock_boot_us() - began_us;
+    s->stats.turns++;
+    s->stats.turn_us += took_us;
     if (s->config.latency_threshold_ms > 0)
-        server_note_latency(s, LATENCY_DATA_LOOP, clock_boot_us() - s->now_us);
+        server_note_latency(s, LATENCY_DATA_LOOP, took_us);
     return busy || !queue_is_empty(&s->ready) ? 0 : due_us;
 }

@@ -235,6 +235,7 @@ struct memory_figures {
     uint64_t keys, hits, misses;          /* hits and misses of the row cache */
     uint64_t passed;                      /* deleted rows that its walks came over */
     struct key_lookups lookups;
+    uint64_t expired_fields, waited_keys;
     uint64_t buried, purged;              /* deleted objects whose rows are still there; are gone */
 };
 void server_memory(struct server *s, struct memory_figures *memory);

@@ -164,6 +164,8 @@ void stats_sample(struct stats *s, uint64_t now_us)
     s->rate_commands[s->sample] = per_second(s->commands, &s->last_commands, elapsed);
     s->rate_input[s->sample] = per_second(s->input_bytes, &s->last_input, elapsed);
     s->rate_output[s->sample] = per_second(s->output_bytes, &s->last_output, elapsed);
+    s->rate_turns[s->sample] = per_second(s->turns, &s->last_turns, elapsed);
+    s->rate_turn_us[s->sample] = per_second(s->turn_us, &s->last_turn_us, elapsed);
     s->sample = (s->sample + 1) % RATE_SAMPLES;
     s->last_sample_us = now_us;
 }

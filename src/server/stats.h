@@ -54,13 +54,17 @@ struct stats {
     uint64_t input_limit_closes, output_limit_closes, idle_closes, shed_closes, evicted_clients;
     uint64_t expired_keys, evicted_keys;
     uint64_t purged_before; /* buried objects that were gone when counting began */
+    uint64_t expired_fields_before;
     struct key_lookups lookups_before;
+    uint64_t turns, turn_us;                     /* of the data loop, without its waits */
+    uint64_t slow_commands, slow_us, slowest_us; /* that came into SLOWLOG */
     struct error_count errors[ERROR_CODES_MAX];
     size_t error_code_count;
     uint64_t peak_memory;
     /* per second, over the last samples of the cron */
     uint64_t rate_commands[RATE_SAMPLES], rate_input[RATE_SAMPLES], rate_output[RATE_SAMPLES];
-    uint64_t last_commands, last_input, last_output, last_sample_us;
+    uint64_t rate_turns[RATE_SAMPLES], rate_turn_us[RATE_SAMPLES];
+    uint64_t last_commands, last_input, last_output, last_turns, last_turn_us, last_sample_us;
     size_t sample;
 };
 
@@ -77,6 +81,7 @@ struct saving {
     bool is_running, failed; /* failed: the last one did */
     bool is_cancelled;       /* the one that runs: it has not failed */
     uint64_t begun_us, took_us, count;
+    uint64_t failures; /* since the last good one */
     uint64_t last_ms; /* when the last good one ended; 0: none since the start */
     uint64_t index;   /* of the last entry whose changes its file has */
 };

@@ -145,6 +145,10 @@ FIGURES = {
     "raft_batched_requests": "avow_raft_batched_requests_total", "raft_reads": "avow_raft_reads_total",
     "raft_read_rounds": "avow_raft_read_rounds_total", "raft_duplicates": "avow_raft_duplicates_total",
     "raft_requests_in_flight": "avow_raft_requests_in_flight", "raft_flushes": "avow_flushes_total",
+    "eventloop_cycles": "avow_data_loop_cycles_total", "eventloop_duration_sum": "avow_data_loop_seconds_total",
+    "slowlog_commands_count": "avow_slow_commands_total", "slowlog_commands_time_ms_sum": "avow_slow_commands_seconds_total",
+    "slowlog_commands_time_ms_max": "avow_slow_commands_max_seconds", "expired_subkeys": "avow_expired_fields_total",
+    "total_blocking_keys": "avow_blocking_keys", "rdb_saves_consecutive_failures": "avow_rdb_save_failures",
 }
 # Constants and other words for the same, by name.
 NO_FIGURES = set("""
@@ -171,7 +175,7 @@ NO_FIGURES = set("""
     current_eviction_exceeded_time active_defrag_hits active_defrag_misses active_defrag_key_hits
     active_defrag_key_misses total_active_defrag_time current_active_defrag_time dump_payload_sanitizations
     io_threaded_reads_processed io_threaded_writes_processed reply_buffer_shrinks reply_buffer_expands
-    slave_expires_tracked_keys
+    slave_expires_tracked_keys instantaneous_eventloop_cycles_per_sec instantaneous_eventloop_duration_usec
 """.split())
 UNITS = {"server_time_usec": 1e-6, "raft_log_sync_last_usec": 1e-6, "raft_log_sync_max_usec": 1e-6,
          "raft_backup_ms": 1e-3, "raft_archive_failing_ms": 1e-3}
@@ -184,7 +188,9 @@ MOVING = {"server_time_usec", "uptime_in_seconds", "used_cpu_sys", "used_cpu_use
           "raft_log_syncs", "raft_log_sync_last_usec", "raft_log_sync_max_usec", "rdb_last_save_time",
           "row_cache_hits", "row_cache_misses", "raft_commit_index", "raft_last_applied", "raft_log_last_index",
           "raft_log_persisted_index", "raft_requests_in_flight", "raft_reads", "raft_read_rounds", "used_memory_row_cache", "raft_log_bytes",
-          "used_memory_row_cache_dirty", "rdb_changes_since_last_save", "raft_durable_applied"}
+          "used_memory_row_cache_dirty", "rdb_changes_since_last_save", "raft_durable_applied",
+          "eventloop_cycles", "eventloop_duration_sum", "slowlog_commands_count", "slowlog_commands_time_ms_sum",
+          "slowlog_commands_time_ms_max"}
 
 
 def is_number(text):

@@ -2,9 +2,11 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import re
+import time
 
-from avow import Client, Cluster, ReplyError
+from avow import Client, Cluster, Node, ReplyError, patience
 from import_tests import Source, sources
 
 FULL = "CONFIG SET maxmemory 1;"
@@ -54,4 +56,72 @@ def commands_and_errors_are_counted_as_by_redis() -> None:
         assert not differences, "\n".join(differences)
 
 
-TESTS = [commands_and_errors_are_counted_as_by_redis]
+def figure(node: Node, name: str) -> float:
+    return float(node.info("everything")[name])
+
+
+def await_figure(node: Node, name: str, value: int) -> None:
+    deadline = time.monotonic() + patience(10)
+    while figure(node, name) != value:
+        assert time.monotonic() < deadline, f"{name} is {figure(node, name)}, not {value}"
+        time.sleep(0.02)
+
+
+def expired_fields_and_waited_keys_are_counted_on_all_nodes() -> None:
+    with Cluster(3, namespaces=False) as cluster:
+        cluster.form()
+        first = cluster.nodes[0]
+        for key, count, kept in (("packed", 5, 1), ("rows", 3000, 1), ("whole", 2000, 0)):
+            fields = [f"f{i}" for i in range(count + kept)]
+            first.call("HSET", key, *(word for field in fields for word in (field, "v")))
+            first.call("HPEXPIRE", key, "50", "FIELDS", str(count), *fields[:count])
+        for node in cluster.nodes:
+            await_figure(node, "expired_subkeys", 5005)
+        with contextlib.closing(Client(first.address)) as one, contextlib.closing(Client(first.address)) as other:
+            one.send("BLPOP", "a", "b", "0")
+            other.send("BLPOP", "b", "c", "0")
+            for node in cluster.nodes:
+                await_figure(node, "total_blocking_keys", 3)
+            first.call("LPUSH", "a", "x")
+            await_figure(first, "total_blocking_keys", 2)
+        await_figure(first, "total_blocking_keys", 0)
+        first.call("CONFIG", "RESETSTAT")
+        assert figure(first, "expired_subkeys") == 0
+
+
+def time_of_the_data_loop_and_of_slow_commands_is_counted() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("CONFIG", "SET", "slowlog-log-slower-than", "150000")
+        began = time.monotonic()
+        node.call("CONFIG", "RESETSTAT")
+        for seconds in ("0.4", "0.2"):
+            node.call("DEBUG", "SLEEP", seconds)
+        time.sleep(0.5)
+        stats = {name: float(value) for name, value in node.info("stats").items()}
+        busy = stats["eventloop_duration_sum"] / 1e6
+        assert 0.6 <= busy < time.monotonic() - began - 0.1, "waits are not counted"
+        assert stats["eventloop_cycles"] >= 3 and stats["instantaneous_eventloop_cycles_per_sec"] > 0
+        assert stats["instantaneous_eventloop_duration_usec"] > 0
+        assert stats["slowlog_commands_count"] == node.call("SLOWLOG", "LEN") == 2
+        assert 390 < stats["slowlog_commands_time_ms_max"] < stats["slowlog_commands_time_ms_sum"] - 190
+
+
+def failed_saves_are_counted_until_one_works() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        in_the_way = os.path.join(node.home, "dump.rdb")
+        os.mkdir(in_the_way)
+        for failures in (1, 2):
+            with contextlib.suppress(ReplyError):
+                node.call("SAVE")
+            assert figure(node, "rdb_saves_consecutive_failures") == failures
+        os.rmdir(in_the_way)
+        node.call("SAVE")
+        assert figure(node, "rdb_saves_consecutive_failures") == 0
+
+
+TESTS = [commands_and_errors_are_counted_as_by_redis, expired_fields_and_waited_keys_are_counted_on_all_nodes,
+         time_of_the_data_loop_and_of_slow_commands_is_counted, failed_saves_are_counted_until_one_works]
