@@ -424,7 +424,7 @@ static void info_commandstats(struct server *s, struct buf *to)
         const struct command_info *info = commands_info_at(s->commands, i);
         if (info->calls == 0 && info->rejected == 0)
             continue;
-        const uint64_t us = ticks_to_us(info->ticks);
+        const uint64_t us = info->took_ns / 1000;
         buf_printf(to, "cmdstat_%s:calls=%llu,usec=%llu,usec_per_call=%.2f,rejected_calls=%llu,"
                        "failed_calls=%llu\r\n", info->name, U(info->calls), U(us),
                    info->calls == 0 ? 0.0 : (double)us / (double)info->calls, U(info->rejected),

@@ -189,7 +189,7 @@ static void metrics_commands(struct server *s, struct buf *to)
             continue;
         quantiles(info, to);
         buf_printf(to, "avow_command_duration_seconds_sum{command=\"%s\"} %.9f\n", info->name,
-                   (double)ticks_to_ns(info->ticks) / 1e9);
+                   (double)info->took_ns / 1e9);
         buf_printf(to, "avow_command_duration_seconds_count{command=\"%s\"} %llu\n", info->name,
                    U(info->calls));
     }

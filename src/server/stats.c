@@ -82,13 +82,14 @@ static void forget_latencies(struct commands_info *all)
 
 void command_info_called(struct command_info *info, uint64_t ticks, bool track)
 {
+    const uint64_t ns = ticks_to_ns(ticks);
     info->calls++;
-    info->ticks += ticks;
+    info->took_ns += ns;
     if (!track)
         return;
     if (info->latency == NULL)
         info->latency = xcalloc(1, sizeof(*info->latency));
-    histogram_add(info->latency, ticks_to_ns(ticks));
+    histogram_add(info->latency, ns);
 }
 
 void commands_info_free(struct commands_info *all)
@@ -185,7 +186,7 @@ void stats_reset(struct stats *s, struct commands_info *all)
     s->last_sample_us = last_sample_us;
     for (size_t i = 0; i < all->count; i++) {
         struct command_info *info = &all->infos[i];
-        info->calls = info->failed = info->rejected = info->ticks = 0;
+        info->calls = info->failed = info->rejected = info->took_ns = 0;
     }
     forget_latencies(all);
 }

@@ -31,7 +31,8 @@ struct command_info {
     bool is_debug;   /* a subcommand of DEBUG */
     bool has_passwords; /* that travel as hashes: ACL SETUSER */
     bool has_secret; /* its arguments may be passwords: not for slow log and MONITOR */
-    uint64_t calls, failed, rejected, ticks;
+    uint64_t calls, failed, rejected;
+    uint64_t took_ns; /* not ticks: their rate is measured anew, and the sum must never fall */
     struct histogram *latency; /* NULL: never called, or latency-tracking is off */
     char name[COMMAND_NAME_MAX];
 };

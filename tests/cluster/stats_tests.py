@@ -108,6 +108,20 @@ def time_of_the_data_loop_and_of_slow_commands_is_counted() -> None:
         assert 390 < stats["slowlog_commands_time_ms_max"] < stats["slowlog_commands_time_ms_sum"] - 190
 
 
+def the_time_of_a_command_stands_still_while_it_is_not_called() -> None:
+    """Prometheus takes a counter that falls, however little, for one that began anew."""
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        time.sleep(0.3)
+        node.call("DEBUG", "SLEEP", "0.5")
+        seen = set()
+        for _ in range(10):
+            seen |= {line for name, line in node.info("commandstats").items() if name.startswith("cmdstat_debug")}
+            time.sleep(0.1)
+        assert len(seen) == 1, seen
+
+
 def failed_saves_are_counted_until_one_works() -> None:
     with Cluster(1, namespaces=False) as cluster:
         cluster.form()
@@ -124,4 +138,5 @@ def failed_saves_are_counted_until_one_works() -> None:
 
 
 TESTS = [commands_and_errors_are_counted_as_by_redis, expired_fields_and_waited_keys_are_counted_on_all_nodes,
-         time_of_the_data_loop_and_of_slow_commands_is_counted, failed_saves_are_counted_until_one_works]
+         time_of_the_data_loop_and_of_slow_commands_is_counted, failed_saves_are_counted_until_one_works,
+         the_time_of_a_command_stands_still_while_it_is_not_called]
