@@ -46,7 +46,16 @@ tests:
       - {series: 'avow_raft_is_ready{job="avow",instance="a"}', values: "0x100"}
       - {series: 'avow_backup_age_seconds{job="avow",instance="a"}', values: "200000x100"}
       - {series: 'avow_raft_is_behind{job="avow",instance="b"}', values: "1x100"}
+      - {series: 'avow_scrub_failed{job="avow",instance="a"}', values: "0x100"}
+      - {series: 'avow_scrub_failed{job="avow",instance="b"}', values: "1x100"}
     alert_rule_test:
+      - eval_time: 5m
+        alertname: AvowStateIsDamaged
+        exp_alerts:
+          - exp_labels: {job: avow, instance: b, severity: critical}
+            exp_annotations:
+              summary: A scrub found a fault in the state of b
+              description: RAFT DOCTOR there tells the fault, and how to rebuild the state from the other nodes.
       - eval_time: 5m
         alertname: AvowNodeIsBehind
         exp_alerts:

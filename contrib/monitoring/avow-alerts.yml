@@ -53,6 +53,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has a state that differs from the majority's"
           description: It serves nothing until it is replaced (auto-heal does that by itself). Look at its memory and disk.
+      - alert: AvowStateIsDamaged
+        expr: avow_scrub_failed{job="avow"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "A scrub found a fault in the state of {{ $labels.instance }}"
+          description: RAFT DOCTOR there tells the fault, and how to rebuild the state from the other nodes.
       - alert: AvowPeerUnreachable
         expr: >
           avow_raft_peer_connected{job="avow"} == 0

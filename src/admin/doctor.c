@@ -283,6 +283,18 @@ static void check_archive(struct doctor *d)
             U(status->archive_gap_last));
 }
 
+static void check_scrub(struct doctor *d)
+{
+    if (d->status->scrub_finding[0] == '\0')
+        return;
+    say(d,
+        d->status->raft.config.incoming.count > 1
+            ? "RAFT SCRUB the other nodes; if another voter is sound, stop this one, remove its "
+              "folder `state` alone, and start it again"
+            : "check the disk, and RAFT SCRUB again; if the fault stays, restore a backup",
+        "The last scrub found a fault in this node's state: %.400s.", d->status->scrub_finding);
+}
+
 static void check_certificate(struct doctor *d, const char *setting,
                               const struct certificate_fact *fact)
 {
@@ -328,7 +340,7 @@ uint32_t doctor_find(struct server *s, doctor_says *says, void *context)
     static void (*const checks[])(struct doctor *) = {
         check_service, check_start, check_memory, check_leader, check_members, check_disk,
         check_lag, check_clock, check_changes, check_levels, check_archive, check_certificates,
-        check_peers_tls,
+        check_peers_tls, check_scrub,
     };
     struct doctor d = {.s = s, .status = &s->consensus, .says = says,
                        .context = context};

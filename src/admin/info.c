@@ -626,6 +626,10 @@ static void raft_fields(struct server *s, struct buf *to)
     number(to, "raft_backups", status->backups);
     number(to, "raft_backup_last_index", status->backup_index);
     number(to, "raft_backup_ms", status->backup_age_ms);
+    number(to, "raft_scrubs", status->scrubs);
+    number(to, "raft_scrub_in_progress", status->is_scrubbing);
+    number(to, "raft_scrub_last_time", status->scrub_ended_s);
+    number(to, "raft_scrub_failed", status->scrub_finding[0] != '\0');
     number(to, "raft_archive", status->archives);
     number(to, "raft_archive_index", status->archive_index);
     number(to, "raft_archive_segments", status->archive_segments);

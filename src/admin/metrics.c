@@ -390,6 +390,11 @@ static void metrics_backups(struct server *s, struct buf *to)
     gauge(to, "avow_backup_last_index", status->backup_index, "Where the last one ends.");
     gauge_seconds(to, "avow_backup_age_seconds", (double)status->backup_age_ms / 1e3,
                   "Since when one is under way; 0: none.");
+    counter(to, "avow_scrubs_total", status->scrubs, "Scrubs of the state that came to a result.");
+    gauge(to, "avow_scrub_running", status->is_scrubbing, "1: one is under way.");
+    gauge(to, "avow_last_scrub_time_seconds", status->scrub_ended_s,
+          "When the last ended, since 1970; 0: this state has had none.");
+    gauge(to, "avow_scrub_failed", status->scrub_finding[0] != '\0', "1: it found a fault.");
     gauge(to, "avow_archive_enabled", status->archives, "1: archive-dir is set.");
     gauge(to, "avow_archive_index", status->archive_index, "Last entry archived.");
     counter(to, "avow_archive_segments_total", status->archive_segments, "Segments written.");

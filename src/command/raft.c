@@ -31,6 +31,8 @@ static const struct command raft_subcommands[] = {
      .flags = CMD_MACHINE | CMD_WRITE | CMD_DENY_OOM | CMD_ADMIN | CMD_NO_SCRIPT | CMD_NO_MULTI,
      .group = "cluster", .since = "7.0.0", .complexity = "That of its commands.",
      .summary = "Runs numbered commands of an import, each once."},
+    {.name = "scrub", .arity = 2, .level = 21, .flags = HOST, .group = "cluster", .since = "7.0.0",
+     .complexity = "O(N)", .summary = "Checks all rows of this node's state."},
     {.name = "status", .arity = 2, .flags = HOST, .group = "cluster", .since = "7.0.0",
      .complexity = "O(1)", .summary = "This node's view of the cluster."},
     {.name = "transfer", .arity = -2, .flags = HOST, .group = "cluster", .since = "7.0.0",

@@ -175,6 +175,10 @@ void admin_mail(struct consensus *c, struct admin *admin)
         rdb_save_admin(c, admin);
         return;
     }
+    if (admin->op == ADMIN_SCRUB) {
+        scrub_admin(c, admin);
+        return;
+    }
     if (admin->op == ADMIN_CANCEL_SAVE) {
         rdb_save_cancel(c, admin);
         return;

@@ -141,6 +141,7 @@ static void take_ticks(struct consensus *c)
         pace_tick(c);
         compact_tick(c);
         archive_tick(c);
+        scrub_tick(c);
         caretaker_tick(c);
         digest_tick(c);
         lives_tick(c);
@@ -154,6 +155,7 @@ static void turn_core(struct consensus *c)
     snapshot_receive_turn(c);
     backup_turn(c);
     rdb_save_turn(c);
+    scrub_turn(c);
     forward_turn(c);
     rounds_turn(c);
     output_flush(c);

@@ -22,6 +22,11 @@ struct lease;
 struct mailbox;
 struct state_store;
 
+struct scrub_settings {
+    uint64_t interval_s; /* 0: only when asked for */
+    uint64_t rate;       /* bytes per second, as keyspace/verify.h counts them */
+};
+
 struct consensus_options {
     struct log_store *log;               /* reading; writing goes through the log writer port */
     struct state_store *state;           /* on disk, for snapshots; NULL: none sent or taken, and
@@ -29,6 +34,7 @@ struct consensus_options {
     uint32_t snapshot_chunk_bytes;       /* at once; 0 = 128 KiB; at most WIRE_CHUNK_MAX */
     uint64_t snapshot_rate;              /* bytes per second, sent and looked at; 0 = 32 MiB */
     uint64_t backup_rate;                /* bytes read per second; 0 = 64 MiB */
+    struct scrub_settings scrub;
     const char *archive_dir;             /* NULL, "": nothing is archived; archive.h */
     uint64_t archive_interval_ms;        /* from one segment to the next, at most */
     uint64_t log_keep_bytes;             /* newest entries that stay in the log; 0 = 128 MiB */
@@ -89,6 +95,7 @@ uint64_t consensus_turn(struct consensus *c);
 
 /* From now on; from any thread. */
 void consensus_set_snapshot_rate(struct consensus *c, uint64_t bytes_per_second);
+void consensus_set_scrub(struct consensus *c, struct scrub_settings settings);
 
 /* --- what the transport tells; noted, handled in the next turn -------------------------------- */
 
@@ -163,6 +170,9 @@ struct consensus_status {
     uint64_t snapshot_age_ms; /* of the transfer under way */
     uint64_t backups, backup_index; /* made by this node since its start; where the last one ends */
     uint64_t backup_age_ms;         /* of the one under way */
+    uint64_t scrubs, scrub_ended_s; /* since the start; wall time of the state's last, 0 = none */
+    bool is_scrubbing;
+    char scrub_finding[ERROR_TEXT_MAX]; /* of the last; "" = none */
     bool archives;
     uint64_t archive_index, archive_segments; /* archived up to here; written since the start */
     uint64_t archive_failing_ms;              /* since when it cannot be written; 0 = it can */

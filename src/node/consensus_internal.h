@@ -123,6 +123,7 @@ struct consensus {
     struct compaction compaction;
     struct backup backup;
     struct rdb_save rdb_save;
+    struct scrub scrub;
     struct archive archive;
     struct digests digests;
     struct lives lives;

@@ -350,6 +350,7 @@ enum status consensus_open(const struct consensus_options *options, struct conse
     c->next_node = c->identity.node_id + 1;
     c->digests.is_quarantined = options->is_quarantined;
     space_open(c);
+    scrub_open(c);
 
     if (c->identity.node_id != 0) {
         know_self(c);
@@ -407,6 +408,7 @@ void consensus_close(struct consensus *c)
         block_unref(mail.block);
     backup_close(c);
     rdb_save_close(c);
+    scrub_close(c);
     archive_close(c);
     admin_close(c);
     output_close(c);

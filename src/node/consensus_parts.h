@@ -10,6 +10,7 @@
 #include "node/change.h"
 #include "node/consensus.h"
 #include "node/lives.h"
+#include "node/scrub.h"
 #include "node/snapshot.h"
 #include "node/wire.h"
 

@@ -103,6 +103,9 @@ void consensus_fill_status(struct consensus *c, struct consensus_status *status)
         .compactions = c->compaction.count,
         .backups = c->backup.count,
         .backup_index = c->backup.last_index,
+        .scrubs = c->scrub.count,
+        .scrub_ended_s = c->scrub.last.ended_s,
+        .is_scrubbing = c->scrub.step != SCRUB_IDLE,
         .level = c->level,
         .level_max = c->o.level_max,
         .waiting = c->raft == NULL,
@@ -111,6 +114,7 @@ void consensus_fill_status(struct consensus *c, struct consensus_status *status)
         .outlived = c->lives.is_outlived,
         .digest_wrong = c->digests.wrong_index,
     };
+    memcpy(status->scrub_finding, c->scrub.last.finding, sizeof(status->scrub_finding));
     struct log_store_stats stats;
     log_store_stats(c->o.log, &stats);
     status->log_bytes = c->compaction.held_bytes;

@@ -100,7 +100,8 @@ enum admin_op {
     ADMIN_OPS,      /* peers send those before it; these are for the node itself: */
     ADMIN_BACKUP,   /* path: a directory here */
     ADMIN_SAVE_RDB, /* path: the name of a file in the node's directory */
-    ADMIN_CANCEL_SAVE /* of that file */
+    ADMIN_CANCEL_SAVE, /* of that file */
+    ADMIN_SCRUB
 };
 
 #define ADMIN_TEXT_MAX 256

@@ -5,7 +5,8 @@ libnode_a_SOURCES += %D%/consensus.h %D%/consensus_internal.h %D%/consensus_part
 	%D%/entry_cache.h %D%/entry_cache.c %D%/wire.h %D%/wire.c %D%/lease.h %D%/lease.c \
 	%D%/log_describe.h %D%/log_describe.c %D%/raft_trace.h %D%/raft_trace.c \
 	%D%/snapshot.h %D%/snapshot_files.c %D%/snapshot_send.c %D%/snapshot_receive.c %D%/compact.c \
-	%D%/backup.h %D%/backup.c %D%/archive.h %D%/archive.c %D%/rdb_save.h %D%/rdb_save.c
+	%D%/backup.h %D%/backup.c %D%/archive.h %D%/archive.c %D%/rdb_save.h %D%/rdb_save.c \
+	%D%/scrub.h %D%/scrub.c
 libnode_a_SOURCES += %D%/leader_clock.h %D%/leader_clock.c %D%/pace.h %D%/pace.c
 libnode_a_SOURCES += %D%/phases.h %D%/shard.h %D%/shard_internal.h %D%/shard.c %D%/batch.h %D%/batch.c \
 	%D%/room.c %D%/propose.c %D%/resume.c %D%/apply_loop.c %D%/backlog.c %D%/relay.h %D%/relay.c %D%/reads.c %D%/cold.c %D%/long_reads.c %D%/fetch.c %D%/rehearse.c %D%/read_ahead.c %D%/warming.c %D%/prepare.c %D%/expiry.c %D%/eviction.c %D%/flush.c %D%/purge.c %D%/shrink.c %D%/install.c %D%/blocked.c

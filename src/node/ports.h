@@ -123,6 +123,7 @@ enum worker {
     WORKER_LOOK, /* short, and waits for nobody: how much room the disk has */
     WORKER_REST, /* when a node has nothing else to do */
     WORKER_SAVE, /* writes an RDB file, for minutes */
+    WORKER_SCRUB, /* reads the whole state, for hours; nobody waits for it */
     WORKER_PURGE, /* reads the rows of what was deleted; nobody waits for it */
     WORKER_LONG, /* reads of very many rows; several of its jobs at once, in no order */
     WORKER_HUGE, /* those of them that may take seconds or minutes; the same */

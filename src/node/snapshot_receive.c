@@ -419,7 +419,8 @@ static void hand_over(struct consensus *c)
         discard(c);
         return;
     }
-    if (c->send.step != SEND_IDLE || !backup_gives_way(c) || !rdb_save_gives_way(c))
+    if (c->send.step != SEND_IDLE || !backup_gives_way(c) || !rdb_save_gives_way(c) ||
+        !scrub_gives_way(c))
         return;
     const struct shard_mail m = {.kind = MAIL_INSTALL, .index = r->index, .term = r->log_term};
     if (mailbox_send(c->o.outbox, &m))

@@ -239,12 +239,17 @@ static void hand_over(struct consensus *c)
     step_quietly(c, &(struct raft_input){.type = RAFT_TRANSFER, .node = to});
 }
 
+bool space_is_short(const struct consensus *c)
+{
+    return c->o.disk_reserve != 0 && !c->space.is_blind &&
+           c->space.free_bytes < growth_limit(c) + c->o.disk_reserve;
+}
+
 /* What is deleted makes room by a flush, and what is to be written is known behind one. */
 static void flush_in_time(struct consensus *c)
 {
     struct space *space = &c->space;
-    const bool decides = space->free_bytes < growth_limit(c) + c->o.disk_reserve;
-    if (!decides || space->is_blind || space->unflushed_bytes == 0 || c->now_us < space->flush_us)
+    if (!space_is_short(c) || space->unflushed_bytes == 0 || c->now_us < space->flush_us)
         return;
     space->flush_us = c->now_us + FLUSH_US;
     deliver_flush(c, c->applied_index);
@@ -268,8 +273,7 @@ void space_tick(struct consensus *c)
         space->looked_us = c->now_us;
         c->o.workers.submit(c->o.workers.context, WORKER_LOOK, &space->job);
     }
-    if (c->o.disk_reserve != 0)
-        flush_in_time(c);
+    flush_in_time(c);
     warn_of_backlog(c);
     space->told = level_to_tell(c);
     const enum space_level level = MAX(space->own, is_leader(c) ? space->told : space->leader);

@@ -18,6 +18,8 @@ uint64_t space_to_claim(struct disk *d, const char *dir, const char *store, uint
 
 void space_open(struct consensus *c);
 void space_tick(struct consensus *c);
+/* Less than another disk-reserve is free above the limit at which writes are refused. */
+bool space_is_short(const struct consensus *c);
 /* At the leader: the peer has as much room as a majority has. Each quorum holds such a voter. */
 bool space_suits_leader(struct consensus *c, raft_node node);
 void space_heard(struct consensus *c, raft_node from, const struct wire_raft *raft);

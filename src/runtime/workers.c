@@ -39,6 +39,7 @@ static const struct {
     [WORKER_LOOK] = {.name = "look", .threads = 1},
     [WORKER_REST] = {.name = "rest", .threads = 1},
     [WORKER_SAVE] = {.name = "save", .threads = 1},
+    [WORKER_SCRUB] = {.name = "scrub", .threads = 1, .is_patient = true},
     [WORKER_PURGE] = {.name = "purge", .threads = 1, .is_patient = true},
     [WORKER_LONG] = {.name = "long", .threads = LONG_READERS},
     [WORKER_HUGE] = {.name = "huge", .threads = LONG_READERS},
@@ -174,6 +175,8 @@ static void pool_start(struct pool *p)
         *t = (struct worker_thread){.pool = p, .is_idle = true};
         if (p->worker == WORKER_READ)
             t->nicer = i < FIRST_READERS ? FIRST_READ_NICE : READ_NICE;
+        else if (p->worker == WORKER_SCRUB)
+            t->nicer = READ_NICE;
         if (sem_init(&t->given, 0, 0) != 0)
             panic("sem_init: %s", strerror(errno));
         thread_start(&t->id, kinds[p->worker].name, run, t);

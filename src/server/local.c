@@ -115,6 +115,7 @@ const struct local_row local_rows[] = {
     {"raft|status", raft_status_command, false, false},
     {"raft|doctor", raft_doctor, false, false},
     {"raft|backup", raft_backup, false, false},
+    {"raft|scrub", raft_scrub, false, false},
     {"raft|clock", raft_clock, false, false},
     {"raft|log", raft_log, false, false},
     {"raft|phases", raft_phases, false, false},

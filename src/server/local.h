@@ -101,7 +101,7 @@ local_run raft_status_command, raft_clock, raft_doctor, raft_log, raft_phases, r
 local_run raft_help;
 void raft_not_in_a_cluster(struct exec *x); /* the error reply */
 /* local_members.c */
-local_run raft_backup, raft_add, raft_remove, raft_replace, raft_promote, raft_transfer,
+local_run raft_backup, raft_scrub, raft_add, raft_remove, raft_replace, raft_promote, raft_transfer,
     cluster_meet, cluster_forget, cluster_failover;
 
 #endif

@@ -1,6 +1,6 @@
 /* local_members.c -- RAFT ADD, REMOVE, REPLACE, PROMOTE, TRANSFER, and CLUSTER MEET, FORGET,
  * FAILOVER, the names that Redis has for three of them. Any node takes them: the leader decides.
- * And RAFT BACKUP, which the node that is asked does itself. */
+ * And RAFT BACKUP and SCRUB, which the node that is asked does itself. */
 
 #include "server/local.h"
 
@@ -144,6 +144,13 @@ void raft_backup(struct server *s, struct conn *c, struct exec *x)
     }
     memcpy(what.path, dir.data, dir.size);
     submit(s, x, ADMIN_BACKUP, &what);
+}
+
+void raft_scrub(struct server *s, struct conn *c, struct exec *x)
+{
+    (void)c;
+    if (!local_refuse_in_exec(x))
+        submit(s, x, ADMIN_SCRUB, &(struct admin){0});
 }
 
 void raft_transfer(struct server *s, struct conn *c, struct exec *x)

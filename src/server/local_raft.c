@@ -193,6 +193,8 @@ void raft_help(struct server *s, struct conn *c, struct exec *x)
         "    This node's view of the cluster: role, term, leader, indexes, peers.",
         "BACKUP <dir>",
         "    Add a backup to the series in a directory of this node (absolute path).",
+        "SCRUB",
+        "    Read all of this node's state at scrub-rate, and tell whether it is sound.",
         "CLOCK NOW",
         "    Set the log's time, which decides what has expired, to what most clocks say, also",
         "    back. Keys that were given a TTL while it was wrong keep the deadline they got.",

@@ -230,7 +230,7 @@ static size_t unused_bytes(void)
  * come and go, and each page that is given back costs the next one a fault. */
 void server_memory_after(enum worker worker)
 {
-    if (worker == WORKER_REST || worker == WORKER_SAVE ||
+    if (worker == WORKER_REST || worker == WORKER_SAVE || worker == WORKER_SCRUB ||
         (worker == WORKER_FLUSH && unused_bytes() <= UNUSED_MAX))
         server_purge_memory();
 }

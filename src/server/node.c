@@ -243,6 +243,11 @@ static enum status open_peers(struct node *n, struct error *e)
     return status;
 }
 
+static struct scrub_settings scrub_settings(const struct config *config)
+{
+    return (struct scrub_settings){(uint64_t)config->scrub_interval, (uint64_t)config->scrub_rate};
+}
+
 static enum status open_consensus(struct node *n, const struct log_recovered *recovered,
                                   struct error *e)
 {
@@ -256,6 +261,7 @@ static enum status open_consensus(struct node *n, const struct log_recovered *re
         .log_keep_bytes = (uint64_t)config->log_keep,
         .backup_rate = (uint64_t)config->backup_rate,
         .snapshot_rate = (uint64_t)config->snapshot_rate,
+        .scrub = scrub_settings(config),
         .archive_dir = config->archive_dir,
         .archive_interval_ms = (uint64_t)config->archive_interval * 1000,
         .recovered = recovered,
@@ -530,6 +536,7 @@ const struct log_identity *node_identity(const struct node *n)
 void node_settings_changed(struct node *n)
 {
     consensus_set_snapshot_rate(n->consensus, (uint64_t)n->config->snapshot_rate);
+    consensus_set_scrub(n->consensus, scrub_settings(n->config));
     state_store_resize_cache(n->dir.state, directory_block_cache_bytes(&n->dir));
     if (n->shard != NULL)
         shard_resize_cache(n->shard, (size_t)n->config->cache_size);

@@ -138,6 +138,14 @@ static void check_digest(struct sim *s, struct sim_node *n, const struct shard_s
     s->highest_applied = MAX(s->highest_applied, at->applied_index);
 }
 
+static void check_scrub(struct sim *s, const struct sim_node *n)
+{
+    const struct scrub *scrub = &n->consensus->scrub;
+    if (scrub->step == SCRUB_DROP && scrub->has_result && scrub->status != STATUS_OK && !n->dying &&
+        !n->damaged)
+        sim_fail(s, "the scrub of node %u finds: %s", n->position + 1, scrub->error.text);
+}
+
 void sim_check_node(struct sim *s, struct sim_node *n)
 {
     SIM_RUN_NODE(s, n, check_core(s, n));
@@ -148,6 +156,8 @@ void sim_check_node(struct sim *s, struct sim_node *n)
     struct shard_status at;
     shard_status(n->shard, &at);
     check_digest(s, n, &at);
+    if (n->consensus != NULL)
+        check_scrub(s, n);
     if (s->wait.count > 0 && at.applied_index / 16 != n->seen_applied / 16)
         SIM_RUN_NODE(s, n, sim_wait_check(s, n));
     rises(s, n, &n->seen_applied, at.applied_index, "the applied index");

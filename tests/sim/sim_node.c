@@ -400,6 +400,7 @@ static enum status open_consensus(struct sim_node *n, const struct log_recovered
         .state = n->store,
         .snapshot_chunk_bytes = chunk_bytes(s),
         .snapshot_rate = snapshot_rate(s),
+        .scrub = {.interval_s = s->options.seed % 17 == 16},
         .log_keep_bytes = s->options.log_keep_bytes,
         .log_terms_max = sim_random(s, 2) == 0 && !s->profile->rot ? 8 : 0, /* as log_keep_bytes */
         .lease = &n->lease,
