@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "machine/entry.h"
 #include "raft/types.h"
 
 #define LOOK_ENTRIES (1u << 21) /* behind a jump of the clock */
@@ -28,10 +29,11 @@ static enum status at_the_end(const struct restore_point *p, const struct restor
     return STATUS_OK;
 }
 
-/* Other entries are archived with the last clock that their node has seen: 0 after its start. */
-static bool has_clock(const struct segment_entry *entry)
+/* Not the clock that the segment notes: its node may have missed the entries before. */
+static uint64_t clock_after(const struct segment_entry *found, uint64_t before_ms)
 {
-    return entry->entry.kind == RAFT_DATA;
+    const struct log_entry *entry = &found->entry;
+    return entry->kind == RAFT_DATA ? entry_clock_after(entry->payload, before_ms) : before_ms;
 }
 
 /* The log's clock may have been wrong for a while: where it comes back to the point, time alone
@@ -39,13 +41,15 @@ static bool has_clock(const struct segment_entry *entry)
 static enum status look_behind(const struct restore_point *p, struct restore_source *s,
                                struct error *e)
 {
+    uint64_t clock_ms = p->next_clock_ms;
     for (uint32_t i = 0; p->next_clock_ms - p->clock_ms > JUMP_MS && i < LOOK_ENTRIES; i++) {
         const struct segment_entry *entry;
         uint64_t first_behind;
         const uint64_t index = s->log.next;
         if (restore_log_next(&s->log, &entry, &first_behind, e) != STATUS_OK)
             return STATUS_OK; /* the end, or a hole: behind the point it does not matter */
-        if (has_clock(entry) && entry->clock_ms <= s->wanted->to_time_ms)
+        clock_ms = clock_after(entry, clock_ms);
+        if (clock_ms <= s->wanted->to_time_ms)
             return fail(e, STATUS_INVALID,
                         "the log's clock goes beyond that time at entry %" PRIu64
                         " and is back before it at entry %" PRIu64 ": give --to-index, %" PRIu64
@@ -66,13 +70,12 @@ enum status restore_point_find(struct restore_point *p, struct restore_source *s
         const enum status status = restore_log_next(&s->log, &entry, &first_behind, e);
         if (status != STATUS_OK)
             return status == STATUS_NOT_FOUND ? at_the_end(p, s, first_behind, e) : status;
-        if (!has_clock(entry))
-            continue;
-        if (o->to_time_ms != 0 && entry->clock_ms > o->to_time_ms) {
-            p->next_clock_ms = entry->clock_ms;
+        const uint64_t clock_ms = clock_after(entry, p->clock_ms);
+        if (o->to_time_ms != 0 && clock_ms > o->to_time_ms) {
+            p->next_clock_ms = clock_ms;
             return look_behind(p, s, e);
         }
-        p->clock_ms = entry->clock_ms;
+        p->clock_ms = clock_ms;
     }
     return STATUS_OK;
 }

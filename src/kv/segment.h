@@ -52,7 +52,7 @@ void segment_names_clear(struct segment_names *list);
 
 struct segment_entry {
     struct log_entry entry; /* the payload lies in memory */
-    uint64_t clock_ms;      /* of the log there; falls only by RAFT CLOCK */
+    uint64_t clock_ms;      /* of the log there, as far as the writer knew; 0 = unknown */
 };
 struct segment {
     uint64_t cluster, first;

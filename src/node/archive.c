@@ -170,6 +170,7 @@ static void archive_more(struct consensus *c, const struct raft_status *at)
         return;
     a->task.next = a->archived + 1;
     a->task.to = to;
+    a->task.clock_ms = 0; /* the last one may be of a failed write, or from before a gap */
     submit(c, write_work);
 }
 

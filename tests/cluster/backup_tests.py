@@ -440,6 +440,26 @@ def an_archive_that_cannot_be_written_is_told():
         assert lacks in node.call("RAFT", "DOCTOR"), node.call("RAFT", "DOCTOR")
 
 
+def a_time_at_which_the_archive_failed_is_restored() -> None:
+    with Cluster(1, namespaces=False, options=["--archive-interval", "1"]) as cluster:
+        node = cluster.nodes[0]
+        archive, series = (os.path.join(cluster.directory, name) for name in ("archive", "series"))
+        cluster.options += ["--archive-dir", archive]
+        cluster.form()
+        archived(node, backup(node, series)["index"])
+        os.rename(archive, archive + ".away")
+        node.call("SET", "key", "before the point")
+        time.sleep(0.2)
+        point = str(int(time.time() * 1000))
+        time.sleep(0.2)
+        node.call("SET", "key", "behind it")
+        wait_for("it does not fail", lambda: int(node.info("raft")["raft_archive_failing_ms"]) > 2000)
+        os.rename(archive + ".away", archive)
+        archived(node, int(node.info("raft")["raft_commit_index"]))
+        with Restored(series, "--archive", archive, "--to-time", point) as restored:
+            assert restored.call("GET", "key") == b"before the point"
+
+
 def a_disk_for_backups_that_hangs_holds_up_nothing_else():
     """The log is cut, and a node that was away gets its snapshot, while a backup and the archive wait."""
     with Cluster(3, namespaces=False, steady_disk=True, options=["--log-keep", "1mb", "--flush-log-bytes", "8mb"]) as cluster:
@@ -510,5 +530,5 @@ def a_backup_that_hangs_does_not_keep_a_snapshot_out():
 
 TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_backups_and_restores,
          a_snapshot_calls_a_backup_off, any_point_is_restored, a_node_that_is_stopped_archives_the_rest,
-         an_archive_that_cannot_be_written_is_told, a_disk_for_backups_that_hangs_holds_up_nothing_else,
-         a_backup_that_hangs_does_not_keep_a_snapshot_out]
+         an_archive_that_cannot_be_written_is_told, a_time_at_which_the_archive_failed_is_restored,
+         a_disk_for_backups_that_hangs_holds_up_nothing_else, a_backup_that_hangs_does_not_keep_a_snapshot_out]

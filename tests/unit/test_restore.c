@@ -1,5 +1,5 @@
 /* test_restore.c -- avow-check on backups and archives that a cluster would take long to make:
- * steps of the clock, many nodes, long logs, damage. Clocks are as the archive has them. */
+ * steps of the clock, many nodes, long logs, damage. */
 
 #include "test.h"
 
@@ -98,6 +98,17 @@ static void make_backup(const struct scene *s)
     backup_end(&w, true);
 }
 
+/* Each entry sets the log's clock, so that it may go back too. */
+static void add_entry_at(struct segment_writer *w, uint64_t clock_ms, uint64_t noted_ms)
+{
+    const struct entry_head head = {
+        .format = ENTRY_FORMAT, .flags = ENTRY_SETS_CLOCK, .clock_ms = clock_ms};
+    struct buf payload = {0};
+    entry_encode(&payload, &head, BYTES_NONE);
+    segment_add(w, &(struct log_entry){1, RAFT_DATA, buf_bytes(&payload)}, noted_ms);
+    buf_clear(&payload);
+}
+
 /* Entries behind the state, each so many seconds after noon by the log's clock. */
 static void scene_open(struct scene *s, const uint64_t *clocks_s, size_t count)
 {
@@ -110,11 +121,10 @@ static void scene_open(struct scene *s, const uint64_t *clocks_s, size_t count)
     struct segment_writer w = {0};
     segment_begin(&w, CLUSTER, STATE_INDEX + 1);
     for (size_t i = 0; i < count; i++) {
-        const struct log_entry entry = {1, RAFT_DATA, BYTES("not looked at")};
         if (clocks_s[i] == RESTART)
             segment_add(&w, &(struct log_entry){1, RAFT_NOOP, BYTES_NONE}, 0);
         else
-            segment_add(&w, &entry, NOON_MS + clocks_s[i] * MS);
+            add_entry_at(&w, NOON_MS + clocks_s[i] * MS, NOON_MS + clocks_s[i] * MS);
     }
     if (count > 0)
         MUST(segment_write(&w, s->place.disk, path_of(s, "archive"), error));
@@ -213,6 +223,26 @@ static void a_restart_is_no_step_of_the_clock(void **state)
     scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
     assert_int_equal(restore_to_the_point(&s, "a"), 0);
     says(&s, "entries up to 13, clock 2025-12-23T12:00:02.000Z");
+    place_close(&s.place);
+}
+
+/* As from a node whose snapshot passed over a RAFT CLOCK NOW. The restored log ends with the clock
+ * that is told, which would let all keys with a deadline expire. */
+static void the_clock_is_that_of_the_entries_whatever_their_node_noted(void **state)
+{
+    (void)state;
+    struct scene s;
+    struct segment_writer w = {0};
+    scene_open(&s, NULL, 0);
+    segment_begin(&w, CLUSTER, STATE_INDEX + 1);
+    add_entry_at(&w, NOON_MS + 1 * MS, NOON_MS + YEAR_S * MS);
+    add_entry_at(&w, NOON_MS + 11 * MS, NOON_MS + YEAR_S * MS);
+    MUST(segment_write(&w, s.place.disk, path_of(&s, "archive"), error));
+    segment_writer_clear(&w);
+    assert_int_equal(restore_to_the_point(&s, "a"), 0);
+    says(&s, "entries up to 11, clock 2025-12-23T12:00:01.000Z.\n");
+    assert_int_equal(restore(&s, "b", ""), 0);
+    says(&s, "entries up to 12, clock 2025-12-23T12:00:11.000Z.\n");
     place_close(&s.place);
 }
 
@@ -377,6 +407,7 @@ int main(void)
         cmocka_unit_test(behind_a_step_ahead_there_may_be_more_of_that_time),
         cmocka_unit_test(a_time_that_was_there_twice_is_refused_and_the_index_offered),
         cmocka_unit_test(a_restart_is_no_step_of_the_clock),
+        cmocka_unit_test(the_clock_is_that_of_the_entries_whatever_their_node_noted),
         cmocka_unit_test(an_archive_may_have_seen_many_nodes),
         cmocka_unit_test(a_segment_that_cannot_be_opened_is_not_the_end),
         cmocka_unit_test(a_log_that_is_too_long_for_a_node_is_applied),
