@@ -7,8 +7,12 @@
 
 #include "base/log.h"
 #include "base/panic.h"
+#include "keyspace/cache.h"
+#include "keyspace/keyspace.h"
+#include "kv/kv.h"
 #include "kv/state_store.h"
 #include "machine/entry.h"
+#include "machine/follow.h"
 
 #define BACKUP_CHUNK ((size_t)1 << 20)
 #define BACKUP_ID_BIT ((uint64_t)1 << 63) /* its checkpoints are not those of transfers */
@@ -73,6 +77,42 @@ static void room_work(struct job *job)
                          free_bytes, cost);
 }
 
+/* A copy by REPLICAOF may have begun since the backup was asked for: in its state, or behind. */
+static enum status check_state_is_whole(struct backup *b)
+{
+    struct kv *kv;
+    const struct kv_options options = {.path = b->path, .read_only = true};
+    const enum status status = kv_open(b->place.disk, &options, &kv, &b->error);
+    if (status != STATUS_OK)
+        return status;
+    struct cache *cache = cache_new(kv, 0);
+    struct keyspace *k = keyspace_open(cache, b->place.hash_key);
+    const bool is_part = follow_has_part_of_copy(k);
+    keyspace_close(k);
+    cache_free(cache);
+    kv_close(kv);
+    return is_part ? fail(&b->error, STATUS_INVALID, FOLLOW_PART_TEXT) : STATUS_OK;
+}
+
+static bool begins_copy(const struct log_entry *entry)
+{
+    struct entry_head head;
+    struct reader reader;
+    struct request r;
+    struct arena arena;
+    struct error ignored;
+    bool begins = false;
+    if (entry->kind != RAFT_DATA ||
+        entry_decode(entry->payload, &head, &reader, &ignored) != STATUS_OK)
+        return false;
+    arena_init(&arena);
+    for (uint32_t i = 0; !begins && i < head.count && request_decode(&reader, &arena, &r); i++)
+        begins = r.kind == REQ_FOLLOW && *bytes_data(r.args[0]) == FOLLOW_PLACE &&
+                 *bytes_data(r.args[1]) == FOLLOW_COPIES;
+    arena_clear(&arena);
+    return begins;
+}
+
 static void checkpoint_work(struct job *job)
 {
     struct backup *b = of(job);
@@ -88,6 +128,8 @@ static void checkpoint_work(struct job *job)
     if (b->status == STATUS_OK && b->about.index == 0)
         b->status = fail(&b->error, STATUS_INVALID, "nothing is committed here yet: there is"
                          " nothing to back up");
+    if (b->status == STATUS_OK)
+        b->status = check_state_is_whole(b);
 }
 
 static void log_work(struct job *job)
@@ -96,6 +138,9 @@ static void log_work(struct job *job)
     const raft_index first = b->log.next;
     char name[SEGMENT_NAME_SIZE];
     b->status = segment_task_run(&b->log, &b->error);
+    for (size_t i = 0; b->status == STATUS_OK && i < b->log.block.count; i++)
+        if (begins_copy(&b->log.block.entries[i]))
+            b->status = fail(&b->error, STATUS_INVALID, FOLLOW_PART_TEXT);
     if (b->status != STATUS_OK)
         return;
     segment_name_text(&(struct segment_name){b->log.cluster, first, b->log.next - 1}, name);

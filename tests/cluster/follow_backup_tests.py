@@ -4,7 +4,8 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from avow import Cluster, Node
+import shim
+from avow import Client, Cluster, Node, ReplyError
 from backup_tests import Restored, backup
 from follow_tests import is_connected, refusal, wait_until
 from import_tests import Source, sources
@@ -36,6 +37,35 @@ def half_a_copy_is_not_saved() -> None:
         wait_until(lambda: "only a part of the source's data" in node.log_tail(100), "the log does not tell")
 
 
+def begin_copy_while_backup_waits(at: str) -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *OPTIONS, "--rdbcompression", "no") as source:
+        node = cluster.nodes[0]
+        series = Path(cluster.directory, "series")
+        disk = shim.BadDisk(node, directory=cluster.directory)
+        cluster.form()
+        source.client.call("DEBUG", "POPULATE", 2000, "key", 20000)
+        source.client.call("CONFIG", "SET", "rdb-key-save-delay", 50000)
+        disk.set(shim.HANG, shim.SYNC, at)
+        asking = Client(node.address)
+        asking.send("RAFT", "BACKUP", str(series))
+        wait_until(lambda: disk.hits > 0, "no backup begins")
+        node.call("REPLICAOF", *source.address)
+        try:
+            wait_until(lambda: refusal(node, "DBSIZE").startswith("LOADING"), "no copy begins")
+            disk.heal()
+            raise AssertionError(f"half a copy was backed up: {asking.receive()!r}")
+        except ReplyError as e:
+            assert "in the middle of a copy" in str(e), e
+        finally:
+            node.call("REPLICAOF", "NO", "ONE")
+        assert [path.name for path in series.iterdir()] == ["SERIES"]
+
+
+def a_copy_that_begins_during_a_backup_is_not_backed_up() -> None:
+    begin_copy_while_backup_waits("series")  # the state has a part of it
+    begin_copy_while_backup_waits("node-1/state/checkpoint")  # the log behind the state has
+
+
 def follow_and_back_up(node: Node, source: Source, series: str, value: bytes) -> None:
     source.client.call("SET", "key", value)
     node.call("REPLICAOF", *source.address)
@@ -57,4 +87,5 @@ def what_is_restored_is_not_replaced_by_the_source() -> None:
             assert second.call("APPEND", "key", "!") == 4
 
 
-TESTS = [half_a_copy_is_not_saved, what_is_restored_is_not_replaced_by_the_source]
+TESTS = [half_a_copy_is_not_saved, a_copy_that_begins_during_a_backup_is_not_backed_up,
+         what_is_restored_is_not_replaced_by_the_source]
