@@ -87,8 +87,21 @@ static bool decode_row(struct bytes row, struct lives *l)
     return !r.failed;
 }
 
+static size_t rows_under_way(const struct consensus *c)
+{
+    size_t count = 0;
+    for (const struct queue_node *at = queue_first(&c->writes); at != NULL;
+         at = queue_next(&c->writes, at))
+        count += container_of(at, struct pending_write, node)->kind == WRITE_LIVES;
+    return count;
+}
+
+/* Peers may start any number of times while the disk hangs; the newest row says it all. */
 static void remember(struct consensus *c)
 {
+    c->lives.is_unwritten = rows_under_way(c) == LOG_LIVES_JOBS_MAX;
+    if (c->lives.is_unwritten)
+        return;
     buf_reset(&c->scratch);
     encode_row(&c->lives, &c->scratch);
     output_write(c, WRITE_LIVES, &(struct log_write){.lives = buf_bytes(&c->scratch)});
@@ -283,6 +296,8 @@ void lives_receive(struct consensus *c, raft_node from, struct bytes body)
 void lives_tick(struct consensus *c)
 {
     struct lives *l = &c->lives;
+    if (l->is_unwritten)
+        remember(c);
     if (l->is_outlived || c->now_us < l->told_us + TELL_US)
         return;
     l->told_us = c->now_us;

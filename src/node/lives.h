@@ -47,6 +47,7 @@ struct lives {
     bool is_outlived;          /* this directory is an older copy, also after the next start */
     struct known_life known[LIVES_KNOWN];
     uint32_t known_count;
+    bool is_unwritten; /* the row waits for room at the log writer */
     uint64_t told_us;
 };
 

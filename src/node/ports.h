@@ -66,6 +66,10 @@ struct log_job {
  * bounded, by which a leader's disk is judged (health.c). */
 #define LOG_GROUP_BYTES_MAX ((size_t)16 << 20)
 
+/* Jobs under way beside the core's RAFT_WRITES_MAX: rows of lives.h, a cut, and an install. */
+#define LOG_LIVES_JOBS_MAX 16
+#define LOG_OWN_JOBS_MAX (LOG_LIVES_JOBS_MAX + 2)
+
 enum submitted { SUBMIT_QUEUED, SUBMIT_DONE };
 
 struct log_writer_port {

@@ -1,6 +1,6 @@
 /* log_writer.c -- one thread, one synced write for all that waits.
  *
- * Jobs come by a mailbox that has room for every write the core lets be outstanding. While the
+ * Jobs come by a mailbox that has room for every write that may be outstanding. While the
  * thread syncs, more of them gather: the slower the disk, the larger the next group, up to
  * LOG_GROUP_BYTES_MAX. */
 
@@ -21,7 +21,7 @@
 #include "runtime/urgent.h"
 #include "raft/types.h"
 
-#define JOBS_MAX (RAFT_WRITES_MAX + 1) /* and the order to end */
+#define JOBS_MAX (RAFT_WRITES_MAX + LOG_OWN_JOBS_MAX + 1) /* and the order to end */
 #define MILESTONES 256
 #define FULL_WAIT_NS 200000            /* the consensus half's mailbox is full: it is at it */
 /* Behind a slower disk the thread's wakes count for little, and who comes meanwhile waits long. */
@@ -168,7 +168,7 @@ static enum submitted submit_job(void *context, const struct log_job *job, bool 
     w->has_held = w->holds;
     w->held_bytes = job->bytes;
     const bool sent = w->holds ? mailbox_leave(w->jobs, job) : mailbox_send(w->jobs, job);
-    CHECK(sent); /* the core has at most RAFT_WRITES_MAX outstanding */
+    CHECK(sent); /* there is room for all that may be outstanding */
     return SUBMIT_QUEUED;
 }
 

@@ -461,6 +461,23 @@ def a_leader_that_finds_its_state_damaged_leaves_the_sending_to_another():
     with_bad_disks(scenario, options=SMALL_LOGS)
 
 
+def a_node_whose_sync_hangs_outlasts_restarts_of_another():
+    """Each start of a peer is noted in the log, behind as many writes as the core may have under way."""
+    def scenario(cluster):
+        leader, stuck, other = cluster.leader(), *cluster.followers()
+        stuck.disk.set(HANG, SYNC, "log")
+        for i in range(100):
+            leader.call("SET", "key", i)
+            stuck.call("GET", "key")  # each entry comes by itself
+        cluster.restart_often(other, 4)
+        assert stuck.running(), stuck.log_tail()
+        stuck.disk.heal()
+        cluster.wait_writable()
+        cluster.check_equal()
+        cluster.check_logs()
+    with_bad_disks(scenario)
+
+
 def a_laggard_gets_in_though(harm, words):
     """The leader's state has a fault that only a snapshot meets. It goes on, with that state."""
     def scenario(cluster):
@@ -539,4 +556,5 @@ TESTS = [
     flipped_bits_in_a_snapshot_are_not_installed, a_bad_block_fails_the_save_of_a_lone_voter_and_does_not_end_it,
     a_leader_that_finds_its_state_damaged_leaves_the_sending_to_another, a_snapshot_for_which_there_is_no_room_waits_for_it,
     a_leader_with_a_bad_block_that_nobody_reads_hands_over, a_leader_that_cannot_read_its_checkpoints_hands_over,
+    a_node_whose_sync_hangs_outlasts_restarts_of_another,
 ]

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "consensus_net.h"
+#include "node/consensus_internal.h"
 
 #define SECOND 1000000
 #define WORK (SECOND / 10) /* some thousand entries */
@@ -129,6 +130,27 @@ static void a_node_that_restarts_is_itself(void **state)
     net_free(n);
 }
 
+static void starts_of_a_peer_do_not_pile_up_behind_a_disk_that_hangs(void **state)
+{
+    (void)state;
+    struct net *n = net_new(5);
+    net_form(n, 3);
+    net_run(n, SECOND);
+    net_stall(n, 1, true);
+    for (int i = 0; i < 2 * LOG_LIVES_JOBS_MAX; i++) {
+        net_crash(n, 2, KV_MEM_KILL);
+        net_start(n, 2, false);
+        net_run(n, SECOND / 2);
+    }
+    const struct consensus *c = net_consensus(n, 1);
+    assert_int_equal(c->next_job - c->done_job, LOG_LIVES_JOBS_MAX);
+    const uint64_t jobs = c->next_job;
+    net_stall(n, 1, false);
+    net_run(n, SECOND);
+    assert_int_equal(c->done_job, jobs + 1); /* the newest life */
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -136,6 +158,7 @@ int main(void)
         cmocka_unit_test(a_leader_knows_what_a_node_has_acknowledged_and_lost),
         cmocka_unit_test(a_learner_on_an_older_copy_may_heal),
         cmocka_unit_test(a_node_that_restarts_is_itself),
+        cmocka_unit_test(starts_of_a_peer_do_not_pile_up_behind_a_disk_that_hangs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
