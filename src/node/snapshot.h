@@ -107,7 +107,7 @@ struct snapshot_send {
     uint64_t pin_until_us;
     uint64_t next_id, count;
     bool ended, ended_ok;       /* the peer said so */
-    bool is_lone;               /* no other voter has the state */
+    bool is_lone;               /* no other voter is known to have the state */
     enum status status;
     struct error error;
 };

@@ -145,6 +145,20 @@ static struct peer *next_peer(struct consensus *c)
     return NULL;
 }
 
+/* Whether another voter has told of a state from which this log goes on. */
+static bool state_is_elsewhere(struct consensus *c)
+{
+    struct raft_status at;
+    raft_status(c->raft, &at);
+    for (uint32_t i = 0; i < c->config.incoming.count; i++) {
+        const raft_node node = c->config.incoming.node[i];
+        const raft_index applied = pace_told_by(c, peer_find(c, node));
+        if (node != c->send.to && applied != 0 && applied + 1 >= at.first_index)
+            return true;
+    }
+    return false;
+}
+
 static void start(struct consensus *c)
 {
     struct snapshot_send *s = &c->send;
@@ -160,7 +174,7 @@ static void start(struct consensus *c)
     s->heard_us = s->moved_us = c->now_us;
     s->offered_us = 0;
     s->ended = false;
-    s->is_lone = c->config.incoming.count <= 1; /* nobody else has what it has */
+    s->is_lone = !state_is_elsewhere(c);
     s->log_bytes = c->compaction.log_bytes;
     s->chunk_max = c->o.snapshot_chunk_bytes;
     s->flush_to = c->commit_index;

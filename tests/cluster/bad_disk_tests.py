@@ -478,6 +478,28 @@ def a_node_whose_sync_hangs_outlasts_restarts_of_another():
     with_bad_disks(scenario)
 
 
+def a_leader_keeps_a_damaged_state_that_no_other_voter_has():
+    def scenario(cluster):
+        leader, laggard, gone = cluster.leader(), *cluster.followers()
+        write_much(leader, 4, random.Random(8))
+        for node in (leader, laggard):
+            node.call("DBSIZE")  # it has applied all
+            node.call("SAVE")
+            wait_for("the log was not cut", lambda: int(node.info("raft")["raft_log_first_index"]) > 1, 20)
+        assert leader.call("RAFT", "REMOVE", gone.info("raft")["raft_node_id"]) == b"OK"
+        laggard.kill()
+        shutil.rmtree(laggard.home + "/state")
+        leader.disk.set(FLIP, READ, "state/checkpoint")
+        laggard.start()
+        wait_for("no snapshot was tried", lambda: not leader.running() or log_says(leader, "cannot make a checkpoint"), 20)
+        assert leader.running(), leader.log_tail()
+        leader.disk.heal()
+        wait_for("no snapshot came", lambda: log_says(laggard, "a snapshot was installed"), 30)
+        cluster.wait_ready(laggard)
+        assert laggard.call("GET", "formed") == b"1"
+    with_bad_disks(scenario, options=("--log-keep", "1mb"))
+
+
 def a_laggard_gets_in_though(harm, words):
     """The leader's state has a fault that only a snapshot meets. It goes on, with that state."""
     def scenario(cluster):
@@ -557,4 +579,5 @@ TESTS = [
     a_leader_that_finds_its_state_damaged_leaves_the_sending_to_another, a_snapshot_for_which_there_is_no_room_waits_for_it,
     a_leader_with_a_bad_block_that_nobody_reads_hands_over, a_leader_that_cannot_read_its_checkpoints_hands_over,
     a_node_whose_sync_hangs_outlasts_restarts_of_another,
+    a_leader_keeps_a_damaged_state_that_no_other_voter_has,
 ]
