@@ -35,6 +35,8 @@
 #define READ_BYTES (64u << 10)
 #define READS_PER_EVENT 8          /* then the other connections have their turn */
 #define RECORDS_PER_EVENT 32       /* the same in TLS, of at most 16 KiB each */
+#define TAKEN_BACK_US 2000000      /* who loses a connection and lives is back within this time */
+#define DEFENDED_US 60000000       /* bounded: behind a proxy a dead connection may never end */
 #define COMPLAINT_US 1000000       /* between two log lines about strangers */
 
 /* --- connections ------------------------------------------------------------------------------ */
@@ -250,17 +252,41 @@ static bool is_same_link(const struct hello *a, const struct hello *b)
            memcmp(a->cluster_id, b->cluster_id, sizeof(a->cluster_id)) == 0;
 }
 
-/* A node that comes again has given its old connection up, whether we have noticed or not. */
-static void end_older(struct peer_conn *c)
+/* The connection that c would replace; NULL: none. */
+static struct peer_conn *older_of(const struct peer_conn *c)
 {
-    struct peers *p = c->peers;
-    struct queue_node *next;
-    for (struct queue_node *at = queue_first(&p->incoming); at != NULL; at = next) {
-        next = queue_next(&p->incoming, at);
+    struct queue *incoming = &c->peers->incoming;
+    for (struct queue_node *at = queue_first(incoming); at != NULL; at = queue_next(incoming, at)) {
         struct peer_conn *other = container_of(at, struct peer_conn, node);
         if (other != c && other->state == CONN_UP && is_same_link(&other->hello, &c->hello))
-            peer_conn_end(other, false, "replaced");
+            return other;
     }
+    return NULL;
+}
+
+/* A node that comes again has given its old connection up, whether we have noticed or not. But two
+ * processes on copies of one directory would replace each other without end: the one that was there
+ * first takes its place back, and keeps it. */
+static void end_older(struct peer_conn *c)
+{
+    struct peer_conn *older = older_of(c);
+    if (older == NULL)
+        return;
+    c->replaced_us = clock_boot_us();
+    c->has_taken_back =
+        older->replaced_us != 0 && c->replaced_us - older->replaced_us < TAKEN_BACK_US;
+    peer_conn_end(older, false, "replaced");
+}
+
+static bool has_rival(const struct peer_conn *c, char why[static 200])
+{
+    const struct peer_conn *older = older_of(c);
+    if (older == NULL || !older->has_taken_back ||
+        clock_boot_us() - older->replaced_us >= DEFENDED_US)
+        return false;
+    snprintf(why, 200, "two processes run as node %" PRIu64 ": stop the one whose directory is a "
+             "copy", c->hello.from);
+    return true;
 }
 
 static void conn_is_up(struct peer_conn *c)
@@ -309,6 +335,11 @@ static void take_proof(struct peer_conn *c, const struct peer_reply *r)
     hello_prove(p->secret, PROOF_DIALER, buf_bytes(&c->said), buf_bytes(&c->answered), mac);
     if (!peer_reply_is(r, "AVOW.PROOF", &given) || !sha256_mac_is(mac, given)) {
         conn_refuse(c, "wrong secret: all nodes of a cluster need the same cluster-secret");
+        return;
+    }
+    char rival[200];
+    if (has_rival(c, rival)) {
+        conn_refuse(c, rival);
         return;
     }
     if (!admit(c)) {

@@ -47,6 +47,8 @@ struct peer_conn {
     struct buf out;
     bool is_dirty, waits_writable;
     bool meets_nobody; /* dialed: an empty node answered */
+    uint64_t replaced_us; /* accepted: when it replaced another of its link; 0: it did not */
+    bool has_taken_back;  /* that one had just done the same */
     struct hello hello;            /* the dialer's */
     struct peer_build build;       /* dialed: the listener's */
     struct buf said, answered;     /* hello and challenge as encoded */

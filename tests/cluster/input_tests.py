@@ -323,6 +323,27 @@ def a_directory_of_another_node_does_no_harm():
         cluster.check_logs()
 
 
+def a_copy_that_runs_beside_its_original_is_kept_out():
+    with Cluster(count=4, namespaces=False) as cluster:
+        first, original, third, copy = cluster.nodes
+        cluster.nodes.remove(copy)
+        cluster.form()
+        assert original.terminate() == 0
+        shutil.copytree(original.home, copy.home, dirs_exist_ok=True)
+        original.start()
+        cluster.wait_writable()
+        cluster.nodes.append(copy)
+        copy.start()
+        time.sleep(2)
+        lost = original.log_tail(100000).count("connection lost")
+        assert lost < 20, "%d connections were lost" % lost
+        for node in (first, third):
+            assert "two processes run as node 2" in node.log_tail(100), node.log_tail()
+        assert original.call("INCR", "count") == 1
+        assert [node.call("GET", "count") for node in (first, third)] == [b"1", b"1"]
+        cluster.check_logs()
+
+
 def two_members_in_each_other_s_places_are_a_majority():
     """Each looks for the other where it is itself; nobody else is there to tell them."""
     with Cluster(namespaces=False) as cluster:
@@ -519,6 +540,7 @@ TESTS = [
     a_node_of_another_cluster_is_refused_and_both_live_on, a_wrong_secret_is_refused_and_said,
     a_directory_that_may_not_be_written_is_named, a_taken_peer_port_is_named,
     a_directory_of_another_cluster_does_no_harm, a_directory_of_another_node_does_no_harm,
+    a_copy_that_runs_beside_its_original_is_kept_out,
     two_members_in_each_other_s_places_are_a_majority, adding_what_cannot_be_added_ends_with_an_error_and_harms_nothing,
     a_member_that_slept_while_the_others_were_replaced_finds_its_way,
     requests_that_want_too_much_end_with_an_error, a_single_node_that_is_told_to_end_under_load_loses_nothing,
