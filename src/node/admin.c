@@ -85,6 +85,7 @@ struct change *change_new(struct consensus *c, enum admin_op op, raft_node node)
         if (change->step != CHANGE_FREE)
             continue;
         *change = (struct change){.step = CHANGE_START, .id = ++c->next_change, .op = op,
+                                  .is_to_any = op == ADMIN_TRANSFER && node == 0,
                                   .begun_us = c->now_us,
                                   .deadline_us = c->now_us + CHANGE_START_US};
         *(op == ADMIN_REPLACE ? &change->old : &change->node) = node;
@@ -312,13 +313,28 @@ static void start(struct consensus *c, struct change *change)
         membership_start(c, change);
 }
 
+/* The leader may have lost its office for any other reason: the next one tells. */
+static void see_who_leads(struct consensus *c, struct change *change)
+{
+    change->deadline_us = MIN(change->deadline_us, c->now_us + CHANGE_START_US);
+    if (c->leader != 0 && (change->is_to_any || change->node == c->leader))
+        change_end(c, change, true, "OK");
+    else if (c->leader != 0)
+        change_end(c, change, false, "node %" PRIu64 " did not take over: node %" PRIu64 " leads",
+                   change->node, c->leader);
+    else if (c->now_us > change->deadline_us)
+        change_end(c, change, false, "the cluster has no leader");
+}
+
 static void leadership_is_gone(struct consensus *c, struct change *change)
 {
+    if (change->op == ADMIN_TRANSFER) {
+        see_who_leads(c, change);
+        return;
+    }
     /* Who removes itself resigns when that is committed; but it may also have lost its office
      * before, and then it is a member still, whose disk the cluster counts on. */
-    const bool done = change->op == ADMIN_TRANSFER ||
-                      (change->step == CHANGE_VOTER && membership_is_committed(c, change));
-    if (done)
+    if (change->step == CHANGE_VOTER && membership_is_committed(c, change))
         change_end(c, change, true, "OK");
     else
         change_end(c, change, false, "leadership changed meanwhile: look at RAFT STATUS, and ask "

@@ -51,6 +51,7 @@ struct change {
     uint64_t from_boot, from_id;
     enum admin_op op;
     raft_node node;           /* whom it is about; of REPLACE the new one */
+    bool is_to_any;           /* TRANSFER: no node was named */
     raft_node old;            /* REPLACE: who goes */
     raft_node emptied;        /* the learner that was there and has lost its directory; 0 = none */
     struct peer_address address;

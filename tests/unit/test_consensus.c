@@ -739,6 +739,29 @@ static void a_peer_that_lacks_what_wait_asks_for_may_not_lag(void **state)
     net_free(n);
 }
 
+static void a_transfer_is_done_only_if_its_target_leads(void **state)
+{
+    (void)state;
+    const struct admin transfer = {.op = ADMIN_TRANSFER, .node = 3};
+    char text[ADMIN_TEXT_MAX];
+    struct net *n = net_new(6);
+    net_form(n, 5);
+    assert_true(net_admin(n, 1, &(struct admin){.op = ADMIN_TRANSFER, .node = 2}, text));
+    assert_int_equal(net_leader(n), 1);
+    net_run(n, SECOND);
+
+    net_crash(n, 2, KV_MEM_KILL);
+    net_crash(n, 1, KV_MEM_KILL);
+    assert_false(net_admin(n, 0, &transfer, text)); /* forwarded to a leader that is gone */
+
+    net_run(n, 2 * SECOND);
+    const int leader = net_leader(n);
+    for (int slot = 0; slot < NET_NODES; slot++)
+        net_cut(n, slot, leader, slot != leader);
+    assert_false(net_admin(n, leader, &transfer, text)); /* it steps down for lack of a majority */
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -753,6 +776,7 @@ int main(void)
         cmocka_unit_test(a_wiped_learner_comes_back_as_somebody_new_or_not_at_all),
         cmocka_unit_test(the_leader_removes_itself_and_another_takes_over),
         cmocka_unit_test(leadership_is_handed_over_on_request_and_when_stopping),
+        cmocka_unit_test(a_transfer_is_done_only_if_its_target_leads),
         cmocka_unit_test(a_dead_leader_is_replaced_within_a_moment),
         cmocka_unit_test(a_restarted_node_catches_up_from_logs_that_left_the_cache),
         cmocka_unit_test(a_restart_applies_again_what_was_not_durable),
