@@ -235,6 +235,7 @@ void links_dial_now(struct peers *p, uint64_t to)
             peer_conn_free(l->conn);
         l->conn = NULL;
         l->backoff_ms = 0;
+        l->attempts = 0; /* at its address, whichever hint's turn it was */
         event_add(l->retry, &at_once);
     }
 }

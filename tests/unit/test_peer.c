@@ -126,12 +126,11 @@ static void a_dead_peer_is_noticed_at_once_and_found_again(void **state)
 }
 
 /* Whoever comes back says so by dialing; the pause between our own tries has grown long by then. */
-static void who_comes_back_is_dialed_at_once(void **state)
+static void expect_dialed_back(const char *hints)
 {
-    (void)state;
     struct end a, b;
-    const struct peers_options oa = options(1);
-    struct peers_options ob = options(2);
+    struct peers_options oa = options(1), ob = options(2);
+    oa.hints = hints;
     end_open(&a, &oa);
     end_open(&b, &ob);
     ob.bind_port = peers_port(b.peers);
@@ -151,6 +150,19 @@ static void who_comes_back_is_dialed_at_once(void **state)
     assert_int_equal(b.consensus.broken[0], 0);
     end_close(&a);
     end_close(&b);
+}
+
+static void who_comes_back_is_dialed_at_once(void **state)
+{
+    (void)state;
+    expect_dialed_back(NULL);
+}
+
+static void who_comes_back_is_dialed_before_any_hint(void **state)
+{
+    (void)state;
+    expect_dialed_back("127.0.0.1:1 127.0.0.1:1 127.0.0.1:1 127.0.0.1:1 127.0.0.1:1 127.0.0.1:1 "
+                       "127.0.0.1:1 127.0.0.1:1");
 }
 
 static void expect_refused(const struct peers_options *oa, const struct peers_options *ob,
@@ -695,6 +707,7 @@ int main(void)
         cmocka_unit_test(a_peer_that_takes_nothing_is_given_up_not_stored_for),
         cmocka_unit_test(a_dead_peer_is_noticed_at_once_and_found_again),
         cmocka_unit_test(who_comes_back_is_dialed_at_once),
+        cmocka_unit_test(who_comes_back_is_dialed_before_any_hint),
         cmocka_unit_test(strangers_are_refused),
         cmocka_unit_test(an_older_life_of_a_node_is_refused),
         cmocka_unit_test(an_empty_node_listens_to_whoever_has_the_secret),
