@@ -125,11 +125,19 @@ static uint64_t bytes_to_keep(const struct consensus *c, const struct raft_statu
     return MIN(c->o.log_keep_bytes, MAX(RESTING_KEEP_MIN, k->state_bytes / RESTING_KEEP_SHARE));
 }
 
+/* What the entries that go have weighed is not known any more: all are counted anew. */
+void compact_truncated(struct consensus *c, raft_index from)
+{
+    if (from <= c->compaction.tail_last)
+        c->compaction.tail_first = 0;
+}
+
 /* The newest entries, as many as keep allows, and one. */
 static void follow_tail(struct consensus *c, const struct raft_status *at)
 {
     const raft_index first = at->first_index, last = at->last_index;
     struct compaction *k = &c->compaction;
+    const raft_index seen = k->tail_last;
     if (last < k->tail_last || k->tail_first < first) { /* truncated, or begun anew */
         k->tail_first = first;
         k->tail_last = first - 1;
@@ -139,7 +147,7 @@ static void follow_tail(struct consensus *c, const struct raft_status *at)
         const uint64_t bytes = entry_bytes(c, ++k->tail_last);
         k->tail_bytes += bytes;
         k->held_bytes += bytes;
-        k->log_bytes += bytes;
+        k->log_bytes += k->tail_last > seen ? bytes : 0;
     }
     const uint64_t keep = bytes_to_keep(c, at);
     const raft_index few_terms = newest_terms(c, 2);

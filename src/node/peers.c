@@ -422,6 +422,7 @@ static void cache_received(struct consensus *c, const struct wire_raft *raft, ra
 {
     const struct raft_message *m = &raft->message;
     entry_cache_truncate(&c->cache, first);
+    compact_truncated(c, first);
     if (first <= c->config_index || m->config != NULL)
         c->config_changed = true;
     for (uint32_t i = (uint32_t)(first - m->index - 1); i < m->entry_count; i++) {

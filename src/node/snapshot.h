@@ -204,6 +204,7 @@ struct compaction {
 };
 void compact_open(struct consensus *c);
 void compact_flushed(struct consensus *c, uint64_t state_bytes, uint64_t apply_us);
+void compact_truncated(struct consensus *c, raft_index from); /* others take their places */
 void compact_tick(struct consensus *c);
 void compact_done(struct consensus *c); /* the write is durable */
 void compact_reclaim(struct consensus *c); /* gives disk space back, by the worker */

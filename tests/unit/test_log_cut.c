@@ -434,6 +434,30 @@ static void entries_that_take_long_to_apply_give_way_to_a_snapshot(void **state)
     assert_int_equal(entries_cut(12, 1 << 30), 0);
 }
 
+/* The log is as long afterwards as it was before. */
+static void entries_that_were_replaced_do_not_count_as_kept(void **state)
+{
+    (void)state;
+    static const uint8_t content[1 << 20];
+    struct world *w = world_of_ten_entries(sizeof(content));
+    const uint64_t before = log_bytes(w);
+    receive(w, 11, 10, bytes_of(content, sizeof(content) / 2));
+    turn(w);
+    struct raft_message m = {.term = TERM + 1, .index = 10, .log_term = TERM, .commit_index = 11};
+    receive_append(w, &m, BYTES_NONE);
+    disk_catches_up(w);
+    turn(w);
+    assert_in_range(log_bytes(w), before, before + 1000);
+
+    m = (struct raft_message){.term = TERM + 1, .index = 11, .log_term = TERM + 1};
+    receive_append(w, &m, bytes_of(content, sizeof(content) / 2));
+    disk_catches_up(w);
+    turn(w);
+    state_is_flushed(w, 11);
+    assert_int_equal(w->consensus->compaction.index, 0);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -445,6 +469,7 @@ int main(void)
         cmocka_unit_test(a_short_log_of_many_terms_is_cut),
         cmocka_unit_test(a_log_of_thousands_of_terms_opens_whole_and_goes_on),
         cmocka_unit_test(entries_that_take_long_to_apply_give_way_to_a_snapshot),
+        cmocka_unit_test(entries_that_were_replaced_do_not_count_as_kept),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
