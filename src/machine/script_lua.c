@@ -151,6 +151,15 @@ static void collect(struct script_engine *e, lua_State *L)
     e->is_collecting = false;
 }
 
+static void collect_between_runs(struct script_engine *e)
+{
+    if (e->bytes <= e->begin_bytes + GARBAGE_MAX)
+        return;
+    lua_drop_libraries(e);
+    collect(e, e->lua);
+    e->begin_bytes = e->bytes;
+}
+
 /* --- the end of a run ------------------------------------------------------------------------- */
 
 void lua_raise_end(lua_State *L)
@@ -349,6 +358,7 @@ bool script_engine_check(struct script_engine *e, struct bytes source, struct bu
         buf_append_bytes(error, words);
     }
     lua_settop(e->lua, 0);
+    collect_between_runs(e); /* a node may store scripts and never run one */
     return good;
 }
 
@@ -614,11 +624,7 @@ static void after_run(struct script_engine *e)
         buf_clear(&e->text);
     if (e->reply.capacity > LARGE_BLOCK)
         buf_clear(&e->reply);
-    if (e->bytes > e->begin_bytes + GARBAGE_MAX) {
-        lua_drop_libraries(e);
-        collect(e, L);
-        e->begin_bytes = e->bytes;
-    }
+    collect_between_runs(e);
 }
 
 /* A function takes memory that runs are charged for, so it is not there below its level. */

@@ -285,6 +285,23 @@ static void inserting_far_below_the_first_index_is_paid_for(void **state)
                         ":8\r\n");
 }
 
+/* As on a node that stores the scripts which others run. */
+static void sources_that_are_only_checked_leave_no_garbage(void **state)
+{
+    struct world *w = *state;
+    static char source[100000];
+    const struct bytes args[] = {BYTES("script"), BYTES("load"), bytes_of(source, sizeof(source))};
+    const struct request r = {.kind = REQ_COMMAND, .args = args, .arg_count = 3};
+    for (int is_lua = 0; is_lua < 2; is_lua++) {
+        for (int i = 0; i < 200; i++) {
+            memset(source, 'x', sizeof(source));
+            source[snprintf(source, sizeof(source), "%s a%d", is_lua ? "local" : "no", i)] = 'x';
+            assert_int_equal(*apply_request_of(w, &r), is_lua ? '$' : '-');
+        }
+        assert_in_range(machine_script_memory(w->m), 0, 10 << 20);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -297,6 +314,7 @@ int main(void)
         TEST(earlier_runs_do_not_move_the_collections_of_a_script),
         TEST(strings_of_earlier_runs_take_no_memory_from_a_script),
         TEST(inserting_far_below_the_first_index_is_paid_for),
+        TEST(sources_that_are_only_checked_leave_no_garbage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
