@@ -19,6 +19,7 @@
 #define CHARGED_BLOCK 4096      /* smaller blocks are paid for by the instructions around them */
 #define LARGE_BLOCK ((size_t)1 << 20)
 #define CACHED_MAX 500          /* compiled scripts */
+#define CACHED_BYTES_MAX ((size_t)64 << 20) /* and what they may take */
 #define GARBAGE_MAX ((size_t)8 << 20) /* of earlier runs, until it is collected */
 #define KEPT_MAX (GARBAGE_MAX / 4)    /* a top level that makes more would not stay for long */
 
@@ -155,6 +156,8 @@ static void collect_between_runs(struct script_engine *e)
 {
     if (e->bytes <= e->begin_bytes + GARBAGE_MAX)
         return;
+    if (e->begin_bytes > CACHED_BYTES_MAX)
+        forget_compiled(e, e->lua);
     lua_drop_libraries(e);
     collect(e, e->lua);
     e->begin_bytes = e->bytes;

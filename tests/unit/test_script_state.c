@@ -302,6 +302,17 @@ static void sources_that_are_only_checked_leave_no_garbage(void **state)
     }
 }
 
+static void large_scripts_do_not_all_stay_compiled(void **state)
+{
+    struct world *w = *state;
+    static char source[1 << 20];
+    for (int i = 0; i < 100; i++) {
+        snprintf(source, sizeof(source), "return #'%*d'", 1000000, i);
+        assert_string_equal(eval(w, source), ":1000000\r\n");
+        assert_in_range(machine_script_memory(w->m), 0, 80 << 20);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -315,6 +326,7 @@ int main(void)
         TEST(strings_of_earlier_runs_take_no_memory_from_a_script),
         TEST(inserting_far_below_the_first_index_is_paid_for),
         TEST(sources_that_are_only_checked_leave_no_garbage),
+        TEST(large_scripts_do_not_all_stay_compiled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
