@@ -530,16 +530,16 @@ static bool check_source(struct machine *m, struct exec *x, struct bytes source)
     struct buf error = {0};
     uint32_t flags;
     bool good = script_flags_parse(source, &flags, &error);
+    if (good && source.size > SCRIPT_SIZE_MAX) {
+        buf_append_string(&error, "ERR a script may have 8 MiB, not more");
+        good = false;
+    }
     if (good && !script_engine_check(script_engine_of(m), source, &error)) {
         struct buf words = error;
         error = (struct buf){0};
         buf_append_string(&error, "ERR Error compiling script (new function): ");
         buf_append_bytes(&error, buf_bytes(&words));
         buf_clear(&words);
-        good = false;
-    }
-    if (good && source.size > SCRIPT_SIZE_MAX) {
-        buf_append_string(&error, "ERR a script may have 8 MiB, not more");
         good = false;
     }
     if (!good)

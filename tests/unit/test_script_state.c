@@ -313,6 +313,14 @@ static void large_scripts_do_not_all_stay_compiled(void **state)
     }
 }
 
+/* Compiled, it may take twenty times its size, on every node. */
+static void a_source_that_is_too_large_is_not_compiled(void **state)
+{
+    static char command[9 << 20];
+    snprintf(command, sizeof(command), "EVAL %0*d 0", (8 << 20) + 1, 0); /* and no Lua */
+    assert_string_equal(read_now(*state, command), "-ERR a script may have 8 MiB, not more\r\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -327,6 +335,7 @@ int main(void)
         TEST(inserting_far_below_the_first_index_is_paid_for),
         TEST(sources_that_are_only_checked_leave_no_garbage),
         TEST(large_scripts_do_not_all_stay_compiled),
+        TEST(a_source_that_is_too_large_is_not_compiled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
