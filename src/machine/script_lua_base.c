@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/panic.h"
+#include "base/stack.h"
 
 #define FROZEN_META "frozen" /* in the registry: what getmetatable shows of frozen tables */
 #define FROZEN_MARK "__frozen"
@@ -407,6 +408,18 @@ static const char *co_state(lua_State *L, lua_State *co)
     return lua_gettop(co) == 0 ? "dead" : "suspended";
 }
 
+struct resumption {
+    lua_State *co;
+    int arguments, status;
+};
+
+/* Lua bounds the calls from C for each coroutine alone, to some 2 MiB of frames. */
+static void resume_on_stack(void *context)
+{
+    struct resumption *r = context;
+    r->status = lua_resume(r->co, r->arguments);
+}
+
 /* Moves arguments there and results or an error back; -1: an error. */
 static int resume(lua_State *L, lua_State *co, int arguments)
 {
@@ -424,12 +437,13 @@ static int resume(lua_State *L, lua_State *co, int arguments)
     lua_xmove(L, co, arguments);
     e->running = co;
     e->coroutine_depth++;
-    const int status = lua_resume(co, arguments);
+    struct resumption r = {.co = co, .arguments = arguments};
+    stack_call(resume_on_stack, &r);
     e->coroutine_depth--;
     e->running = L;
     lua_raise_end(L);
     lua_charge(L, 10);
-    if (status != 0 && status != LUA_YIELD) {
+    if (r.status != 0 && r.status != LUA_YIELD) {
         lua_xmove(co, L, 1);
         return -1;
     }

@@ -321,6 +321,20 @@ static void a_source_that_is_too_large_is_not_compiled(void **state)
     assert_string_equal(read_now(*state, command), "-ERR a script may have 8 MiB, not more\r\n");
 }
 
+/* Each coroutine may nest 200 calls from C, and those of gsub have the largest frames. */
+static void nested_coroutines_of_nested_calls_have_stack(void **state)
+{
+#define DIVE(coroutines)                                                                           \
+    "local function dive(calls, left) "                                                            \
+    "  if calls > 0 then return (('x'):gsub('x', function() return dive(calls - 1, left) end)) "   \
+    "  elseif left > 0 then return coroutine.wrap(dive)(190, left - 1) end "                       \
+    "  return redis.call('incr', 'n') end "                                                        \
+    "return dive(190, " coroutines ")"
+    assert_string_equal(eval(*state, DIVE("64")), "$1\r\n1\r\n");
+    assert_has(eval(*state, DIVE("65")), "too many coroutines");
+    assert_string_equal(eval(*state, DIVE("8")), "$1\r\n2\r\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +350,7 @@ int main(void)
         TEST(sources_that_are_only_checked_leave_no_garbage),
         TEST(large_scripts_do_not_all_stay_compiled),
         TEST(a_source_that_is_too_large_is_not_compiled),
+        TEST(nested_coroutines_of_nested_calls_have_stack),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
