@@ -9,7 +9,7 @@ libmachine_a_SOURCES = %D%/entry.h %D%/entry.c %D%/machine.h %D%/machine_interna
 	%D%/script_lua_table.c %D%/script_lua_string.c %D%/script_lua_pattern.h \
 	%D%/script_lua_pattern.c %D%/script_lua_redis.c %D%/script_lua_reply.c \
 	%D%/script_lua_bit.c %D%/script_lua_struct.c %D%/script_lua_json.c %D%/script_lua_msgpack.c \
-	%D%/script_lua_keys.c %D%/script_lua_kept.c %D%/script_text.h %D%/script_text.c
+	%D%/script_lua_keys.c %D%/script_lua_kept.c %D%/script_lua_intern.c %D%/script_text.h %D%/script_text.c
 libmachine_a_SOURCES += %D%/script_hints.h %D%/script_hints.c %D%/function_index.h %D%/function_index.c
 libmachine_a_CFLAGS = $(AM_CFLAGS) $(LUA_CFLAGS)
 

@@ -14,7 +14,6 @@
 
 #define FIRST_STRING_TABLE (32 * sizeof(void *)) /* Lua's MINSTRTABSIZE */
 #define CONCAT_PROBE 7777       /* bytes that are concatenated once, to find the buffer */
-#define STRING_HEAD 24          /* of a string in Lua 5.1, before its bytes and a NUL */
 #define IDLE_INSTRUCTIONS 100000 /* that a rehearsal may at least take between two commands */
 #define CHARGED_BLOCK 4096      /* smaller blocks are paid for by the instructions around them */
 #define LARGE_BLOCK ((size_t)1 << 20)
@@ -72,6 +71,7 @@ static void free_block(struct script_engine *e, void *block, size_t size)
     if (block != NULL && block == e->string_table) { /* Lua has just made the one that follows */
         e->string_table = e->newest;
         e->string_table_size = e->newest_size;
+        e->string_table_is_new = true;
     }
     e->bytes -= size;
     free(block);
@@ -105,7 +105,6 @@ static void *allocate(void *context, void *block, size_t old_size, size_t size)
  * is found, and costs nothing. So that a run comes to its end at the same place on every node, each
  * string is paid for here, and counted, found or made. (The linker gives Lua this in place of its
  * own: configure.ac.) */
-void *__real_luaS_newlstr(lua_State *L, const char *text, size_t size);
 void *__wrap_luaS_newlstr(lua_State *L, const char *text, size_t size);
 
 void *__wrap_luaS_newlstr(lua_State *L, const char *text, size_t size)
@@ -116,7 +115,7 @@ void *__wrap_luaS_newlstr(lua_State *L, const char *text, size_t size)
         lua_newuserdata(L, size); /* "not enough memory", also where it would be found */
     e->string_block = block;
     e->string_is_made = false;
-    void *string = __real_luaS_newlstr(L, text, size);
+    void *string = lua_intern(L, text, size);
     if (!e->string_is_made)
         e->found_bytes += block;
     e->string_block = 0;

@@ -28,6 +28,7 @@
 #define HOOK_STEP 1000          /* instructions between two calls of the hook */
 #define CHECK_STEP 100000       /* and between two looks at memory and at the host */
 #define CHARGE_BYTES 64         /* bytes copied or allocated for the price of an instruction */
+#define STRING_HEAD 24          /* of a string in Lua 5.1, before its bytes and a NUL */
 #define COROUTINE_DEPTH_MAX 64  /* coroutines that resume one another: each takes C stack */
 
 #define COMPILED "compiled" /* in the registry: name -> function */
@@ -56,6 +57,7 @@ struct script_engine {
     size_t bytes;               /* that Lua holds */
     void *string_table, *concat_buffer;
     size_t string_table_size, concat_buffer_size;
+    bool string_table_is_new;   /* its long strings have yet to be moved: script_lua_intern.c */
     size_t slot_bytes;          /* of frozen tables; not counted, since earlier versions had none */
     void *newest;               /* the block that was allocated last */
     size_t newest_size;
@@ -174,6 +176,9 @@ void lua_open_bit(lua_State *L);
 void lua_open_struct(lua_State *L);
 void lua_open_json(lua_State *L);
 void lua_open_msgpack(lua_State *L);
+
+/* script_lua_intern.c: the one string of Lua with this text, found or made. */
+void *lua_intern(lua_State *L, const char *text, size_t size);
 
 /* script_lua_keys.c. Tables are given by lua_topointer(). */
 void lua_forget_keys(struct script_engine *e); /* at the end of a run */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "machine/machine_internal.h"
 #include "machine/script.h"
 #include "machine_world.h"
@@ -335,6 +336,43 @@ static void nested_coroutines_of_nested_calls_have_stack(void **state)
     assert_string_equal(eval(*state, DIVE("8")), "$1\r\n2\r\n");
 }
 
+/* Of so long a string Lua hashes the last byte, and then each 19th or 23rd. */
+#define RECORDS(tail)                                                                              \
+    "local t, head = {}, ('a'):rep(600) "                                                          \
+    "local function record(i) local id = 100000 + i return head .. " tail " end "                  \
+    "for i = 1, 30000 do t[i] = record(i) end "                                                    \
+    "for i = 1, 30000 do assert(t[i] == record(i) and t[i] ~= t[i - 1]) end return 1"
+
+static uint64_t processor_us_of(struct world *w, const char *script)
+{
+    const uint64_t before = clock_thread_us();
+    assert_string_equal(eval(w, script), ":1\r\n");
+    return clock_thread_us() - before;
+}
+
+static void long_strings_that_differ_little_take_no_longer(void **state)
+{
+    const uint64_t unlike = processor_us_of(*state, RECORDS("(id .. '-'):rep(19)"));
+    assert_in_range(processor_us_of(*state, RECORDS("id .. '}'")), 0, 10 * unlike);
+}
+
+/* Lua compares strings by address, while its table of them grows and shrinks. */
+static void equal_long_strings_are_one(void **state)
+{
+    set_setting(*state, "script-memory-max 2097152");
+    for (int again = 0; again < 3; again++)
+        assert_string_equal(
+            eval(*state, "local t = {} for size = 1, 99 do t[('x'):rep(size)] = size end "
+                         "for size = 16383, 16385 do t[('x'):rep(size)] = size end "
+                         "for round = 1, 40 do "
+                         "  local more = {} "
+                         "  for i = 1, round % 4 * 3000 do more[i] = ('y'):rep(i % 50) .. i end "
+                         "  for i = 1, #more do assert(more[i] == ('y'):rep(i % 50) .. i) end "
+                         "  for text, size in pairs(t) do assert(text == ('x'):rep(size)) end "
+                         "end return 1"),
+            ":1\r\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -351,6 +389,8 @@ int main(void)
         TEST(large_scripts_do_not_all_stay_compiled),
         TEST(a_source_that_is_too_large_is_not_compiled),
         TEST(nested_coroutines_of_nested_calls_have_stack),
+        TEST(long_strings_that_differ_little_take_no_longer),
+        TEST(equal_long_strings_are_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
