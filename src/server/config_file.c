@@ -425,16 +425,14 @@ struct line_reader {
 };
 
 /* Goes on behind a mistake, so that all are told at once; *e is the first. */
-static enum status read_lines(struct config *c, const char *path, const struct line_reader *reader,
-                              struct error *e)
+static enum status read_text(struct config *c, const char *path, struct bytes rest,
+                             const struct line_reader *reader, struct error *e)
 {
-    struct buf content = {0};
-    enum status outcome = slurp(path, &content, e);
-    const bool is_text = outcome == STATUS_OK;
-    struct bytes rest = content_of(&content), line;
+    enum status outcome = STATUS_OK;
+    struct bytes line;
     char where[256];
     size_t mistakes = 0;
-    for (int number = 1; is_text && mistakes < MISTAKES_MAX && cut_line(&rest, &line); number++) {
+    for (int number = 1; mistakes < MISTAKES_MAX && cut_line(&rest, &line); number++) {
         struct error why = {0};
         enum status status;
         const size_t told = c->mistakes.size;
@@ -457,13 +455,25 @@ static enum status read_lines(struct config *c, const char *path, const struct l
         if (fault != NULL)
             break; /* no text: the rest would say the same again */
     }
-    buf_clear(&content);
     return outcome;
 }
 
+static enum status read_lines(struct config *c, const char *path, const struct line_reader *reader,
+                              struct error *e)
+{
+    struct buf content = {0};
+    enum status status = slurp(path, &content, e);
+    if (status == STATUS_OK)
+        status = read_text(c, path, content_of(&content), reader, e);
+    buf_clear(&content);
+    return status;
+}
+
+static const struct line_reader directives = {read_line, CONFIG_LINE_MAX};
+
 static enum status read_file(struct config *c, const char *path, struct error *e)
 {
-    return read_lines(c, path, &(struct line_reader){read_line, CONFIG_LINE_MAX}, e);
+    return read_lines(c, path, &directives, e);
 }
 
 enum status config_read_file(struct config *c, const char *path, struct error *e)
@@ -688,13 +698,23 @@ static bool is_save(const struct config_row *row)
     return strcmp(row->name, "save") == 0;
 }
 
+static bool is_to_write(const struct config *c, const struct config *file,
+                        const struct config_row *row)
+{
+    return !is_save(row) && strcmp(config_text(c, row), config_text(file, row)) != 0;
+}
+
+/* The lines of what has changed become one. A file with mistakes tells nothing: then all do. */
 static void rewrite_lines(const struct config *c, struct bytes old, struct buf *to)
 {
     bool is_written[CONFIG_ROWS_MAX] = {false};
+    struct config file;
     struct bytes line;
+    config_init(&file);
+    const bool is_sound = read_text(&file, c->file, old, &directives, NULL) == STATUS_OK;
     while (cut_line(&old, &line)) {
         const struct config_row *row = row_of_line(line);
-        if (row == NULL || is_save(row)) {
+        if (row == NULL || is_save(row) || (is_sound && !is_to_write(c, &file, row))) {
             buf_append_bytes(to, line);
             buf_append_u8(to, '\n');
         } else if (!is_written[config_row_number(row)]) {
@@ -702,13 +722,24 @@ static void rewrite_lines(const struct config *c, struct bytes old, struct buf *
             is_written[config_row_number(row)] = true;
         }
     }
-    for (size_t i = 0; config_row_at(i) != NULL; i++) {
-        const struct config_row *row = config_row_at(i);
+    config_clear(&file);
+}
+
+/* What text still gives otherwise goes to its end, behind all that it includes. */
+static enum status append_rest(const struct config *c, struct buf *text, struct error *e)
+{
+    struct config file;
+    const struct config_row *row;
+    config_init(&file);
+    const enum status status = read_text(&file, c->file, buf_bytes(text), &directives, e);
+    for (size_t i = 0; (row = config_row_at(i)) != NULL; i++) {
         const bool is_own = !(row->flags & CONFIG_ALIAS) && strcmp(row->name, "peer-port") != 0 &&
-                            strcmp(row->name, "cluster-init") != 0 && !is_save(row);
-        if (is_own && !is_written[i] && !is_default(c, row))
-            append_row(to, c, row);
+                            strcmp(row->name, "cluster-init") != 0;
+        if (is_own && is_to_write(c, &file, row))
+            append_row(text, c, row);
     }
+    config_clear(&file);
+    return status;
 }
 
 /* As the next start reads it. */
@@ -756,8 +787,10 @@ enum status config_rewrite(const struct config *c, struct error *e)
     enum status status = slurp(c->file, &old, e);
     if (status == STATUS_OK) {
         rewrite_lines(c, content_of(&old), &new);
-        status = replace_file(c->file, buf_bytes(&new), e);
+        status = append_rest(c, &new, e);
     }
+    if (status == STATUS_OK)
+        status = replace_file(c->file, buf_bytes(&new), e);
     buf_clear(&old);
     buf_clear(&new);
     return status;

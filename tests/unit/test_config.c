@@ -390,6 +390,16 @@ static void files_include_others(void **state)
     unlink(other);
 }
 
+static void check_text(const char *path, const char *want)
+{
+    char text[256] = "";
+    FILE *f = fopen(path, "r");
+    assert_non_null(f);
+    text[fread(text, 1, sizeof(text) - 1, f)] = '\0';
+    fclose(f);
+    assert_string_equal(text, want);
+}
+
 /* What was not touched stays as it was written; what changed is replaced; the rest is appended. */
 static void rewrite_keeps_comments_and_order(void **state)
 {
@@ -404,17 +414,40 @@ static void rewrite_keeps_comments_and_order(void **state)
     assert_int_equal(config_rewrite(&c, &e), STATUS_OK);
     config_clear(&c);
 
-    char text[256] = "";
-    FILE *f = fopen(path, "r");
-    assert_non_null(f);
-    text[fread(text, 1, sizeof(text) - 1, f)] = '\0';
-    fclose(f);
-    assert_string_equal(text, "# mine\nport 7001\ntimeout 9\nrequirepass x\n"
-                              "proc-title-template \"a \\\"b\\\"\"\n");
+    check_text(path, "# mine\nport 7001\ntimeout 9\nrequirepass x\n"
+                     "proc-title-template \"a \\\"b\\\"\"\n");
     assert_int_equal(read_all(&c, &e, 1, (const char *[]){path}), STATUS_OK);
     assert_string_equal(get(&c, "proc-title-template"), "a \"b\"");
     config_clear(&c);
     unlink(path);
+}
+
+static void rewrite_wins_over_included_files_and_copies_nothing_of_them(void **state)
+{
+    (void)state;
+    char path[32], other[32], text[256];
+    struct config c;
+    struct error e = {0};
+    write_file(other, "timeout 5\nhz 5\nprotected-mode no\nmasterauth secret\n");
+    snprintf(text, sizeof(text), "timeout 3\nhz 3\nmasterauth x\ninclude %s\nhz 4\n", other);
+    write_file(path, text);
+    snprintf(text, sizeof(text), "timeout 9\nhz 3\nmasterauth x\ninclude %s\nhz 4\n"
+                                 "timeout 9\nprotected-mode yes\n", other);
+    assert_int_equal(read_all(&c, &e, 1, (const char *[]){path}), STATUS_OK);
+    set(&c, "timeout", "9");
+    set(&c, "protected-mode", "yes");
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(config_rewrite(&c, &e), STATUS_OK);
+        config_clear(&c);
+        assert_int_equal(read_all(&c, &e, 1, (const char *[]){path}), STATUS_OK);
+        assert_int_equal(c.timeout, 9);
+        assert_true(c.protected_mode);
+        assert_string_equal(get(&c, "hz"), "4");
+        check_text(path, text);
+    }
+    config_clear(&c);
+    unlink(path);
+    unlink(other);
 }
 
 /* What REWRITE leaves alone, and what is looked at together with other settings or with files. */
@@ -701,6 +734,7 @@ int main(void)
         cmocka_unit_test(all_mistakes_of_a_file_are_told_at_once),
         cmocka_unit_test(files_include_others),
         cmocka_unit_test(rewrite_keeps_comments_and_order),
+        cmocka_unit_test(rewrite_wins_over_included_files_and_copies_nothing_of_them),
         cmocka_unit_test(what_rewrite_writes_is_read_again),
         cmocka_unit_test(a_log_file_may_not_lie_where_the_node_keeps_its_data),
         cmocka_unit_test(the_page_lists_every_local_directive),
