@@ -692,16 +692,17 @@ static const struct config_row *row_of_line(struct bytes line)
     return row == NULL ? NULL : config_row_at(config_row_number(row));
 }
 
-/* Its lines stand together for one value, which has no effect: they stay as they are. */
-static bool is_save(const struct config_row *row)
+/* Their lines stay as they are. Those of save stand together for one value, which has no effect;
+ * cluster-init is meant for one start, and is switched off in the file while the node runs. */
+static bool is_left_alone(const struct config_row *row)
 {
-    return strcmp(row->name, "save") == 0;
+    return strcmp(row->name, "save") == 0 || strcmp(row->name, "cluster-init") == 0;
 }
 
 static bool is_to_write(const struct config *c, const struct config *file,
                         const struct config_row *row)
 {
-    return !is_save(row) && strcmp(config_text(c, row), config_text(file, row)) != 0;
+    return !is_left_alone(row) && strcmp(config_text(c, row), config_text(file, row)) != 0;
 }
 
 /* The lines of what has changed become one. A file with mistakes tells nothing: then all do. */
@@ -714,7 +715,7 @@ static void rewrite_lines(const struct config *c, struct bytes old, struct buf *
     const bool is_sound = read_text(&file, c->file, old, &directives, NULL) == STATUS_OK;
     while (cut_line(&old, &line)) {
         const struct config_row *row = row_of_line(line);
-        if (row == NULL || is_save(row) || (is_sound && !is_to_write(c, &file, row))) {
+        if (row == NULL || is_left_alone(row) || (is_sound && !is_to_write(c, &file, row))) {
             buf_append_bytes(to, line);
             buf_append_u8(to, '\n');
         } else if (!is_written[config_row_number(row)]) {
@@ -732,12 +733,9 @@ static enum status append_rest(const struct config *c, struct buf *text, struct 
     const struct config_row *row;
     config_init(&file);
     const enum status status = read_text(&file, c->file, buf_bytes(text), &directives, e);
-    for (size_t i = 0; (row = config_row_at(i)) != NULL; i++) {
-        const bool is_own = !(row->flags & CONFIG_ALIAS) && strcmp(row->name, "peer-port") != 0 &&
-                            strcmp(row->name, "cluster-init") != 0;
-        if (is_own && is_to_write(c, &file, row))
+    for (size_t i = 0; (row = config_row_at(i)) != NULL; i++)
+        if (!(row->flags & CONFIG_ALIAS) && is_to_write(c, &file, row))
             append_row(text, c, row);
-    }
     config_clear(&file);
     return status;
 }

@@ -450,6 +450,21 @@ static void rewrite_wins_over_included_files_and_copies_nothing_of_them(void **s
     unlink(other);
 }
 
+static void rewrite_takes_the_command_line_but_for_cluster_init(void **state)
+{
+    (void)state;
+    char path[32];
+    struct config c;
+    struct error e = {0};
+    write_file(path, "cluster-init no\n");
+    const char *argv[] = {path, "--cluster-init", "--port", "7001", "--peer-port", "7002"};
+    assert_int_equal(read_all(&c, &e, ARRAY_COUNT(argv), argv), STATUS_OK);
+    assert_int_equal(config_rewrite(&c, &e), STATUS_OK);
+    check_text(path, "cluster-init no\nport 7001\npeer-port 7002\n");
+    config_clear(&c);
+    unlink(path);
+}
+
 /* What REWRITE leaves alone, and what is looked at together with other settings or with files. */
 static bool is_for_others(const struct config_row *row)
 {
@@ -734,6 +749,7 @@ int main(void)
         cmocka_unit_test(all_mistakes_of_a_file_are_told_at_once),
         cmocka_unit_test(files_include_others),
         cmocka_unit_test(rewrite_keeps_comments_and_order),
+        cmocka_unit_test(rewrite_takes_the_command_line_but_for_cluster_init),
         cmocka_unit_test(rewrite_wins_over_included_files_and_copies_nothing_of_them),
         cmocka_unit_test(what_rewrite_writes_is_read_again),
         cmocka_unit_test(a_log_file_may_not_lie_where_the_node_keeps_its_data),
