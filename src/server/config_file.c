@@ -195,6 +195,13 @@ bool config_meant_command(const struct config *c, struct bytes name, struct byte
     return !is_taken_away;
 }
 
+/* For glob(): a folder that cannot be read is not an empty one. */
+static int ends_search(const char *folder, int why)
+{
+    (void)folder;
+    return why != ENOENT && why != ENOTDIR;
+}
+
 static enum status include(struct config *c, const struct bytes *words, size_t count,
                            struct error *e)
 {
@@ -205,12 +212,11 @@ static enum status include(struct config *c, const struct bytes *words, size_t c
                     INCLUDE_DEPTH_MAX);
     char *pattern = string_of(words[1]);
     glob_t found = {0};
-    const int outcome = glob(pattern, 0, NULL, &found);
+    const bool is_name = strpbrk(pattern, "*?[") == NULL; /* then opening it tells what is wrong */
+    const int outcome = glob(pattern, is_name ? GLOB_NOCHECK : 0, ends_search, &found);
     enum status status = STATUS_OK;
-    if (outcome == GLOB_NOMATCH && strpbrk(pattern, "*?[") == NULL)
-        status = fail(e, STATUS_NOT_FOUND, "cannot open %s: there is no such file", pattern);
-    else if (outcome != 0 && outcome != GLOB_NOMATCH)
-        status = fail(e, STATUS_IO, "cannot look for %s", pattern);
+    if (outcome != 0 && outcome != GLOB_NOMATCH)
+        status = fail(e, STATUS_IO, "cannot look for %s: a folder cannot be read", pattern);
     for (size_t i = 0; status == STATUS_OK && i < found.gl_pathc; i++) {
         if (++c->include_count > INCLUDES_MAX)
             status = fail(e, STATUS_INVALID, "more than %d files are included", INCLUDES_MAX);

@@ -2,6 +2,7 @@
  * and that docs/CONFIG.md tells all of it. */
 
 #include "test.h"
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -390,6 +391,23 @@ static void files_include_others(void **state)
     unlink(other);
 }
 
+/* A link to itself: rights would not keep root out. */
+static void a_folder_that_cannot_be_read_is_not_taken_for_empty(void **state)
+{
+    (void)state;
+    char folder[32], text[64], want[128];
+    write_file(folder, "");
+    unlink(folder);
+    assert_int_equal(symlink(folder, folder), 0);
+    snprintf(text, sizeof(text), "include %s/*.conf\n", folder);
+    snprintf(want, sizeof(want), ":1: cannot look for %s/*.conf: a folder cannot be read", folder);
+    check_file_error(text, want);
+    snprintf(text, sizeof(text), "include %s/a.conf\n", folder);
+    snprintf(want, sizeof(want), ":1: cannot open %s/a.conf: %s", folder, strerror(ELOOP));
+    check_file_error(text, want);
+    unlink(folder);
+}
+
 static void check_text(const char *path, const char *want)
 {
     char text[256] = "";
@@ -748,6 +766,7 @@ int main(void)
         cmocka_unit_test(users_of_files_are_what_a_cluster_begins_with),
         cmocka_unit_test(all_mistakes_of_a_file_are_told_at_once),
         cmocka_unit_test(files_include_others),
+        cmocka_unit_test(a_folder_that_cannot_be_read_is_not_taken_for_empty),
         cmocka_unit_test(rewrite_keeps_comments_and_order),
         cmocka_unit_test(rewrite_takes_the_command_line_but_for_cluster_init),
         cmocka_unit_test(rewrite_wins_over_included_files_and_copies_nothing_of_them),
