@@ -380,7 +380,7 @@ bool config_check_percentiles(struct bytes value, struct buf *canonical, struct 
             fail(e, STATUS_INVALID, "Invalid latency-tracking-info-percentiles parameters");
             return false;
         }
-        buf_printf(canonical, "%s%.17g", count > 0 ? " " : "", percent);
+        buf_printf(canonical, "%s%.15g", count > 0 ? " " : "", percent);
     }
     return true;
 }

@@ -408,6 +408,15 @@ static void a_folder_that_cannot_be_read_is_not_taken_for_empty(void **state)
     unlink(folder);
 }
 
+static void percentiles_are_shown_as_they_were_written(void **state)
+{
+    (void)state;
+    struct config c;
+    config_init(&c);
+    assert_string_equal(get(&c, "latency-tracking-info-percentiles"), "50 99 99.9");
+    config_clear(&c);
+}
+
 static void check_text(const char *path, const char *want)
 {
     char text[256] = "";
@@ -766,6 +775,7 @@ int main(void)
         cmocka_unit_test(users_of_files_are_what_a_cluster_begins_with),
         cmocka_unit_test(all_mistakes_of_a_file_are_told_at_once),
         cmocka_unit_test(files_include_others),
+        cmocka_unit_test(percentiles_are_shown_as_they_were_written),
         cmocka_unit_test(a_folder_that_cannot_be_read_is_not_taken_for_empty),
         cmocka_unit_test(rewrite_keeps_comments_and_order),
         cmocka_unit_test(rewrite_takes_the_command_line_but_for_cluster_init),
