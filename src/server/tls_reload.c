@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/panic.h"
@@ -20,8 +21,8 @@ struct tls_reload {
     bool is_running, at_once, reads_all; /* at_once: asked for; reads_all: by this job */
     struct config *config; /* its tls settings, in memory of their own */
     uint64_t job_version;
-    uint64_t seen, refused; /* marks of the files: at the last look; when they would not do */
-    uint64_t in_use;
+    bool was_refused;
+    uint64_t seen, in_use; /* marks of the files: at the last look; of the set */
     struct certificate_set *read; /* NULL: nothing new, or an error */
     enum status status;
     struct error error;
@@ -115,7 +116,8 @@ void tls_reload_changed(struct server *s, const struct tls_change *changes, size
 /* --- files that change ------------------------------------------------------------------------ */
 
 /* In a worker's thread. Files that are being replaced change once more: so they are read when two
- * looks have seen the same. */
+ * looks have seen the same. Refused ones are read again and again: their rights, a date that has
+ * come or a disk that works again do not show in the mark. */
 static void look(struct job *job)
 {
     struct tls_reload *r = (struct tls_reload *)job;
@@ -125,10 +127,9 @@ static void look(struct job *job)
     r->seen = mark;
     r->read = NULL;
     r->status = STATUS_OK;
-    if (!r->reads_all && (mark == r->in_use || mark == r->refused || !is_still))
+    if (!r->reads_all && (!is_still || (mark == r->in_use && !r->was_refused)))
         return;
     r->status = certificates_read(options, &r->read, &r->error);
-    r->refused = r->status == STATUS_OK ? 0 : mark;
 }
 
 static void looked(struct job *job)
@@ -141,7 +142,7 @@ static void looked(struct job *job)
         certificate_set_free(r->read); /* CONFIG SET was faster */
     else if (r->read != NULL)
         use(r->server, r->read);
-    else if (r->status != STATUS_OK)
+    else if (r->status != STATUS_OK && (r->reads_all || strcmp(r->refusal, r->error.text) != 0))
         refuse(r->server, &r->error);
     r->read = NULL;
 }
@@ -159,6 +160,7 @@ void tls_reload_turn(struct server *s, bool at_once)
     struct certificate_facts facts;
     certificates_facts(s->certificates, &facts);
     r->in_use = facts.mark;
+    r->was_refused = r->refusal[0] != '\0';
     r->looked_us = s->now_us;
     r->is_running = true;
     r->reads_all = r->at_once;

@@ -150,6 +150,37 @@ def new_files_are_taken_while_the_node_runs() -> None:
     with_node(scenario)
 
 
+def sign_for_later(directory: str, seconds: int) -> None:
+    """Makes later.crt of server.key, as an authority does whose clock is ahead."""
+    with open(directory + "/ca.cnf", "w", encoding="utf-8") as settings, open(directory + "/index", "wb"):
+        settings.write("[ca]\ndefault_ca=it\n[it]\ndatabase=index\nserial=serial\npolicy=any\n[any]\ncommonName=supplied\n")
+    start = time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + seconds))
+    for words in ("req -new -key server.key -subj /CN=later -out later.csr",
+                  "ca -batch -config ca.cnf -create_serial -cert ca.crt -keyfile ca.key -md sha256 -outdir . -days 365 "
+                  "-in later.csr -out later.crt -startdate " + start):
+        subprocess.run(["openssl", *words.split()], cwd=directory, check=True, capture_output=True)
+
+
+def refused_files_are_tried_again() -> None:
+    def scenario(cluster: Cluster, secure: Secure, directory: str) -> None:
+        def is_refused() -> bool:
+            return b"are not in use" in node.call("RAFT", "DOCTOR")
+
+        node, path = secure.node, directory + "/server.crt"
+        node.call("CONFIG", "SET", "tls-auto-reload-interval", "1")
+        first = node.info("tls")["tls_server_cert_serial"]
+        sign_for_later(directory, 5)
+        os.rename(directory + "/later.crt", path)
+        wait_for("its date has come in vain", lambda: node.info("tls")["tls_server_cert_serial"] != first)
+        assert node.log_tail(200).count("not valid before") <= 1
+        os.rename(path, path + ".away")
+        wait_for("nobody misses it", is_refused)
+        os.rename(path + ".away", path)
+        wait_for("it is back in vain", lambda: not is_refused())
+
+    with_node(scenario)
+
+
 def clients_are_the_users_that_their_certificates_name() -> None:
     with tempfile.TemporaryDirectory(prefix="avow-tls-") as directory, Cluster(3) as cluster:
         make(directory, "--user", "ann", "x")
@@ -439,6 +470,7 @@ TESTS = [
     clients_are_let_in_by_their_certificates,
     new_authorities_shut_old_clients_out_and_mistakes_change_nothing,
     new_files_are_taken_while_the_node_runs,
+    refused_files_are_tried_again,
     clients_are_the_users_that_their_certificates_name,
     a_certificate_s_user_may_kill_a_busy_script,
     tls_between_nodes_is_switched_on_under_load,
