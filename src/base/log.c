@@ -9,6 +9,7 @@
  * and write, so that lines keep their order when log_drain() takes the writer's place. Both are
  * taken in the order write_mutex, mutex. */
 
+#define _GNU_SOURCE /* pthread_timedjoin_np */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -41,6 +42,7 @@ enum { LOG_DEBUG_PRIORITY = LOG_DEBUG, LOG_INFO_PRIORITY = LOG_INFO,
 #define HEAD_SIZE_MAX 256                 /* level, module, event */
 #define TIME_SIZE_MAX 40
 #define DRAIN_WAIT_S 1                    /* how long a panic waits for a stuck disk */
+#define CLOSE_WAIT_S 3                    /* and an orderly end */
 
 struct lines {
     size_t size;
@@ -227,6 +229,14 @@ void log_to_syslog(const char *ident, int facility)
     atomic_store(&logger.has_syslog, true);
 }
 
+static struct timespec in_seconds(int seconds)
+{
+    struct timespec until;
+    clock_gettime(CLOCK_REALTIME, &until);
+    until.tv_sec += seconds;
+    return until;
+}
+
 void log_close(void)
 {
     if (!logger.open)
@@ -235,7 +245,9 @@ void log_close(void)
     logger.closing = true;
     pthread_cond_signal(&logger.filled);
     pthread_mutex_unlock(&logger.mutex);
-    pthread_join(logger.writer, NULL);
+    const struct timespec until = in_seconds(CLOSE_WAIT_S);
+    if (pthread_timedjoin_np(logger.writer, NULL, &until) != 0)
+        return;
     logger.open = false;
     close_file();
 }
@@ -333,9 +345,7 @@ int log_fd(void)
 /* A panic must end even if the writer hangs in a write to a dead disk: then lines are lost. */
 void log_drain(void)
 {
-    struct timespec until;
-    clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += DRAIN_WAIT_S;
+    const struct timespec until = in_seconds(DRAIN_WAIT_S);
     if (pthread_mutex_timedlock(&logger.write_mutex, &until) != 0)
         return;
     write_filled();

@@ -17,7 +17,8 @@ enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR, LOG_OFF };
 enum status log_open(const char *path, enum log_level level, struct error *e) MUST_CHECK;
 /* From now on lines go to syslog, too. ident is kept. facility: one of syslog.h's. */
 void log_to_syslog(const char *ident, int facility);
-void log_close(void); /* writes what is left, ends the thread */
+/* Writes what is left, ends the thread. One that hangs in a write is left to the process's end. */
+void log_close(void);
 /* The next line goes to the file that has the path then: the old one was renamed (logrotate). From
  * any thread, and from signal handlers. */
 void log_reopen(void);

@@ -172,6 +172,30 @@ static void a_renamed_file_is_opened_anew(void **state)
     unlink(old);
 }
 
+static void a_pipe_that_nobody_reads_does_not_hold_up_the_end(void **state)
+{
+    (void)state;
+    int ends[2];
+    assert_int_equal(pipe(ends), 0);
+    const pid_t pid = fork();
+    assert_true(pid >= 0);
+    if (pid == 0) {
+        alarm(30);
+        dup2(ends[1], STDERR_FILENO);
+        if (log_open(NULL, LOG_INFO, NULL) != STATUS_OK)
+            _exit(1);
+        for (int i = 0; i < 10000; i++)
+            log_info("test", "more than a pipe holds", "%200d", i);
+        log_close();
+        _exit(0);
+    }
+    int status;
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    assert_int_equal(status, 0);
+    close(ends[0]);
+    close(ends[1]);
+}
+
 static void a_path_that_cannot_be_opened_is_an_error(void **state)
 {
     (void)state;
@@ -266,6 +290,7 @@ int main(void)
         cmocka_unit_test(a_file_gets_all_lines_in_each_threads_order),
         cmocka_unit_test(the_writer_writes_soon),
         cmocka_unit_test(a_renamed_file_is_opened_anew),
+        cmocka_unit_test(a_pipe_that_nobody_reads_does_not_hold_up_the_end),
         cmocka_unit_test(a_path_that_cannot_be_opened_is_an_error),
         cmocka_unit_test(a_panic_calls_the_hook_with_its_message),
         cmocka_unit_test(a_panic_ends_the_process_even_if_the_hook_panics),
