@@ -23,11 +23,25 @@
 #define BLOCK_CACHE_SHARE 8 /* of cache-size, beside it */
 #define BLOCK_CACHE_MIN ((size_t)4 << 20)
 
+/* Its name is as durable as what goes into it. The parent of one that is there is not touched: it
+ * may be closed to this user. */
+static enum status make(const char *dir, struct error *e)
+{
+    if (mkdir(dir, 0750) != 0)
+        return errno == EEXIST ? STATUS_OK
+                               : fail(e, STATUS_IO, "cannot make the directory %s: %s", dir,
+                                      strerror(errno));
+    char parent[DISK_PATH_MAX];
+    const enum status status = disk_join(parent, dir, "..", e);
+    return status == STATUS_OK ? disk_sync(disk_real(), parent, e) : status;
+}
+
 static enum status make_and_lock(struct directory *d, struct error *e)
 {
     const char *dir = d->config->dir;
-    if (mkdir(dir, 0750) != 0 && errno != EEXIST)
-        return fail(e, STATUS_IO, "cannot make the directory %s: %s", dir, strerror(errno));
+    const enum status status = make(dir, e);
+    if (status != STATUS_OK)
+        return status;
     struct stat info;
     if (stat(dir, &info) != 0 || !S_ISDIR(info.st_mode))
         return fail(e, STATUS_IO, "%s is not a directory", dir);

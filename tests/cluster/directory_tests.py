@@ -11,7 +11,7 @@ from backup_tests import archived
 from damage_tests import OPTIONS, fill, read_all
 from digest_tests import wait_for
 from recover_tests import check
-from shim import flip
+from shim import FAIL_ONCE, SYNC, BadDisk, flip
 
 
 def refusal(node: Node) -> str:
@@ -248,7 +248,19 @@ def log_and_state_may_have_disks_of_their_own() -> None:
                 node.kill()
 
 
+def the_name_of_a_new_directory_is_synced_first() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        parent = Path(node.home, "parent")
+        parent.mkdir()
+        node.options = ["--dir", "%s/new/" % parent]
+        BadDisk(node).set(FAIL_ONCE, SYNC)
+        said = refusal(node)
+        assert "%s/new//..: Input/output error" % parent in said, said
+
+
 TESTS = [
+    the_name_of_a_new_directory_is_synced_first,
     others_files_in_the_directory_stay,
     folders_that_a_clean_up_removed_are_made_again,
     a_lost_or_wrong_current_does_not_cost_the_only_state,
