@@ -43,6 +43,15 @@ static void get_setting(struct server *s, struct exec *x, const struct setting *
     buf_clear(&text);
 }
 
+static void get_row(struct server *s, struct exec *x, const struct config_row *row)
+{
+    reply_bulk_string(x, row->name);
+    if (strcmp(row->name, "maxclients") == 0) /* a start may lower it; REWRITE keeps the wish */
+        reply_bulk_int64(x, s->config.maxclients);
+    else
+        reply_bulk_string(x, row->flags & CONFIG_SECRET ? "" : config_text(&s->config, row));
+}
+
 static void reply_settings(struct server *s, struct exec *x)
 {
     const size_t begun = reply_array_begin(x);
@@ -52,8 +61,7 @@ static void reply_settings(struct server *s, struct exec *x)
     for (size_t i = 0; (row = config_row_at(i)) != NULL; i++) {
         if (!is_row_wanted(x, row))
             continue;
-        reply_bulk_string(x, row->name);
-        reply_bulk_string(x, row->flags & CONFIG_SECRET ? "" : config_text(&s->config, row));
+        get_row(s, x, row);
         pairs++;
     }
     for (size_t i = 0; (setting = setting_at(i)) != NULL; i++) {

@@ -257,10 +257,20 @@ def the_cache_grows_and_shrinks_while_the_node_runs() -> None:
         cluster.check_logs()
 
 
+def a_lowered_maxclients_is_shown() -> None:
+    with Cluster(1, namespaces=False, options=["--maxclients", "4294967295"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        in_force = node.info("clients")["maxclients"].encode()
+        assert int(in_force) < 4294967295
+        assert node.call("CONFIG", "GET", "maxclients") == [b"maxclients", in_force]
+
+
 TESTS = [the_cache_grows_and_shrinks_while_the_node_runs,
          renamed_commands_do_not_hinder_the_node_itself,
          a_running_cluster_gets_more_databases, what_starts_redis_founds_a_cluster, a_user_that_a_new_cluster_refuses_is_named,
          a_protected_configuration_stays_protected, the_distribution_s_own_file_starts_a_node,
          the_settings_of_redis_5_start_a_node, a_first_start_that_fails_loses_no_password,
          a_secret_with_what_an_editor_added_begins_no_cluster,
+         a_lowered_maxclients_is_shown,
          a_node_goes_to_the_background_when_it_serves]
