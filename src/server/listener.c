@@ -21,6 +21,7 @@
 
 #define BUSY_PERCENT 15 /* of a processor: more than admitting a crowd takes the data loop */
 #define ACCEPTS_PER_TURN 128 /* of one socket, so that those who are in have their turn */
+#define KEEP_ALIVE_MAX_S 32767 /* Linux refuses more */
 
 struct listener {
     struct server *server;
@@ -99,7 +100,7 @@ static void admit(struct server *s, struct stream *stream, const struct sockaddr
     s->stats.connections++;
     if (address->ss_family != AF_UNIX) {
         set_option(stream->fd, IPPROTO_TCP, TCP_NODELAY, 1);
-        keep_alive(stream->fd, (int)s->config.tcp_keepalive);
+        keep_alive(stream->fd, (int)MIN(s->config.tcp_keepalive, KEEP_ALIVE_MAX_S));
     }
     struct conn *c = conn_new_stream(s, stream);
     c->is_local = is_loopback(address);

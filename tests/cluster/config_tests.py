@@ -266,11 +266,20 @@ def a_lowered_maxclients_is_shown() -> None:
         assert node.call("CONFIG", "GET", "maxclients") == [b"maxclients", in_force]
 
 
+def a_keep_alive_of_a_day_does_not_fill_the_log() -> None:
+    with Cluster(1, namespaces=False, options=["--tcp-keepalive", "86400"]) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        assert node.terminate() == 0
+        assert "tcp-keepalive" not in node.log_tail(1000)
+
+
 TESTS = [the_cache_grows_and_shrinks_while_the_node_runs,
          renamed_commands_do_not_hinder_the_node_itself,
          a_running_cluster_gets_more_databases, what_starts_redis_founds_a_cluster, a_user_that_a_new_cluster_refuses_is_named,
          a_protected_configuration_stays_protected, the_distribution_s_own_file_starts_a_node,
          the_settings_of_redis_5_start_a_node, a_first_start_that_fails_loses_no_password,
          a_secret_with_what_an_editor_added_begins_no_cluster,
+         a_keep_alive_of_a_day_does_not_fill_the_log,
          a_lowered_maxclients_is_shown,
          a_node_goes_to_the_background_when_it_serves]
