@@ -756,6 +756,22 @@ static enum status read_once(const char *path, struct error *e)
     return status;
 }
 
+/* There may be secrets in it: the same people may read it as before. Owner and group are kept as
+ * far as this user may give them. */
+static bool keep_rights(int fd, const struct stat *before)
+{
+    struct stat now;
+    if (fstat(fd, &now) != 0)
+        return false;
+    if (now.st_gid != before->st_gid)
+        (void)!fchown(fd, (uid_t)-1, before->st_gid);
+    if (fchmod(fd, before->st_mode & 0777) != 0)
+        return false;
+    if (now.st_uid != before->st_uid)
+        (void)!fchown(fd, before->st_uid, (gid_t)-1);
+    return true;
+}
+
 static enum status replace_file(const char *path, struct bytes content, struct error *e)
 {
     char temp[4096];
@@ -765,8 +781,7 @@ static enum status replace_file(const char *path, struct bytes content, struct e
     FILE *f = fopen(temp, "we");
     if (f == NULL)
         return fail(e, STATUS_IO, "%s: %s", temp, strerror(errno));
-    /* There may be secrets in it: as many may read it as before. */
-    bool is_good = stat(path, &before) != 0 || fchmod(fileno(f), before.st_mode & 0777) == 0;
+    bool is_good = stat(path, &before) != 0 || keep_rights(fileno(f), &before);
     is_good = is_good && fwrite(content.data, 1, content.size, f) == content.size;
     is_good = fflush(f) == 0 && is_good;
     is_good = fsync(fileno(f)) == 0 && is_good;

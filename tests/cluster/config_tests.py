@@ -274,12 +274,31 @@ def a_keep_alive_of_a_day_does_not_fill_the_log() -> None:
         assert "tcp-keepalive" not in node.log_tail(1000)
 
 
+def a_rewritten_file_keeps_owner_and_mode_behind_a_link() -> None:
+    if os.geteuid() != 0:
+        raise Skipped("no root, which this takes to give a file away")
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        path = write(node, "real.conf", "timeout 100\n")
+        os.chown(path, 1234, 5678)
+        os.chmod(path, 0o640)
+        os.symlink(path, path + ".link")
+        start_with(node, path + ".link")
+        cluster.wait_writable()
+        assert node.call("CONFIG", "SET", "timeout", 200) == node.call("CONFIG", "REWRITE") == b"OK"
+        with open(path, encoding="utf-8") as file:
+            assert file.readline() == "timeout 200\n"
+        after = os.stat(path)
+        assert (after.st_uid, after.st_gid, after.st_mode & 0o777) == (1234, 5678, 0o640), after
+
+
 TESTS = [the_cache_grows_and_shrinks_while_the_node_runs,
          renamed_commands_do_not_hinder_the_node_itself,
          a_running_cluster_gets_more_databases, what_starts_redis_founds_a_cluster, a_user_that_a_new_cluster_refuses_is_named,
          a_protected_configuration_stays_protected, the_distribution_s_own_file_starts_a_node,
          the_settings_of_redis_5_start_a_node, a_first_start_that_fails_loses_no_password,
          a_secret_with_what_an_editor_added_begins_no_cluster,
+         a_rewritten_file_keeps_owner_and_mode_behind_a_link,
          a_keep_alive_of_a_day_does_not_fill_the_log,
          a_lowered_maxclients_is_shown,
          a_node_goes_to_the_background_when_it_serves]
