@@ -56,6 +56,8 @@ static struct logger {
     struct lines buffers[2];
     struct lines *filling, *writing;
     uint64_t dropped; /* lines, since the last one written */
+    uint64_t unwritten; /* lines that are lost and not told yet; under write_mutex, as the next */
+    bool is_torn;       /* the file ends within a line */
     atomic_bool open; /* the writer runs */
     bool closing;
     atomic_int fd; /* log_fd() takes no lock */
@@ -77,18 +79,30 @@ static struct logger {
 
 static const char *const level_names[] = {"debug", "info", "warn", "error", "off"};
 
-/* What cannot be written to the log cannot be reported anywhere: a full disk costs log lines. */
-static void write_out(const char *text, size_t size)
+/* The bytes that the file did not take. */
+static size_t write_some(const char *text, size_t size)
 {
     while (size > 0) {
         const ssize_t written = write(logger.fd, text, size);
         if (written < 0 && errno == EINTR)
             continue;
         if (written <= 0)
-            return;
+            break;
         text += written;
         size -= (size_t)written;
+        logger.is_torn = text[-1] != '\n';
     }
+    return size;
+}
+
+/* A full disk costs lines: how many of these. write_mutex is held. */
+static uint64_t write_out(const char *text, size_t size)
+{
+    const size_t left = logger.is_torn && write_some("\n", 1) > 0 ? size : write_some(text, size);
+    uint64_t lost = 0;
+    for (size_t i = size - left; i < size; i++)
+        lost += text[i] == '\n';
+    return lost;
 }
 
 /* "TIME LEVEL MODULE: ...": syslog has a time and a level of its own. */
@@ -131,6 +145,7 @@ static void open_anew(void)
     const int fd = open_file(logger.path);
     if (fd >= 0) {
         close(atomic_exchange(&logger.fd, fd));
+        logger.is_torn = logger.is_torn && lseek(fd, 0, SEEK_END) != 0;
         return;
     }
     const int why = errno;
@@ -150,19 +165,20 @@ static void write_filled(void)
     struct lines *full = logger.filling;
     logger.filling = logger.writing;
     logger.writing = full;
-    const uint64_t dropped = logger.dropped;
+    logger.unwritten += logger.dropped;
     logger.dropped = 0;
     pthread_mutex_unlock(&logger.mutex);
 
-    write_out(full->text, full->size);
+    logger.unwritten += write_out(full->text, full->size);
     if (logger.has_syslog)
         tell_syslog(full->text, full->size);
     full->size = 0;
-    if (dropped > 0) {
+    if (logger.unwritten > 0) {
         const size_t at = format_time(dropped_line, sizeof(dropped_line));
         snprintf(dropped_line + at, sizeof(dropped_line) - at,
-                 "warn log: lines dropped count=%" PRIu64 "\n", dropped);
-        write_out(dropped_line, strlen(dropped_line));
+                 "warn log: lines dropped count=%" PRIu64 "\n", logger.unwritten);
+        if (write_out(dropped_line, strlen(dropped_line)) == 0)
+            logger.unwritten = 0;
     }
 }
 

@@ -172,6 +172,33 @@ static void a_renamed_file_is_opened_anew(void **state)
     unlink(old);
 }
 
+static void lines_that_a_full_disk_costs_are_counted(void **state)
+{
+    (void)state;
+    char path[40], text[200] = "";
+    struct rlimit before;
+    new_path(path);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
+    signal(SIGXFSZ, SIG_IGN);
+    assert_int_equal(log_open(path, LOG_INFO, NULL), STATUS_OK);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){2, before.rlim_max}), 0);
+    for (int i = 0; i < 3; i++) {
+        log_info("test", "lost", "n=%d", i);
+        log_drain();
+    }
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
+    log_info("test", "room", "n=%d", 3);
+    log_close();
+    FILE *f = fopen(path, "re");
+    assert_non_null(f);
+    assert_true(fread(text, 1, sizeof(text) - 1, f) > 3);
+    fclose(f);
+    unlink(path);
+    assert_int_equal(text[2], '\n');
+    assert_non_null(strstr(text, "room n=3\n"));
+    assert_non_null(strstr(text, "lines dropped count=3\n"));
+}
+
 static void a_pipe_that_nobody_reads_does_not_hold_up_the_end(void **state)
 {
     (void)state;
@@ -290,6 +317,7 @@ int main(void)
         cmocka_unit_test(a_file_gets_all_lines_in_each_threads_order),
         cmocka_unit_test(the_writer_writes_soon),
         cmocka_unit_test(a_renamed_file_is_opened_anew),
+        cmocka_unit_test(lines_that_a_full_disk_costs_are_counted),
         cmocka_unit_test(a_pipe_that_nobody_reads_does_not_hold_up_the_end),
         cmocka_unit_test(a_path_that_cannot_be_opened_is_an_error),
         cmocka_unit_test(a_panic_calls_the_hook_with_its_message),
