@@ -243,6 +243,7 @@ static enum status commit(struct log_store *store, struct error *e)
     store->number++;
     disk_mark_set(store->mark, store->number); /* after the sync: the mark never leads */
     atomic_store(&store->readable_last, store->last_index);
+    atomic_store(&store->durable_base, store->base_index);
     return STATUS_OK;
 }
 
@@ -401,7 +402,7 @@ enum status log_store_reclaim(struct log_store *store, uint64_t room, bool thoro
                               struct error *e)
 {
     const struct log_key from = log_key(LOG_GROUP_RAFT, LOG_ENTRY, 0);
-    const uint64_t gone = atomic_load(&store->readable_base);
+    const uint64_t gone = atomic_load(&store->durable_base);
     const struct log_key to = log_key(LOG_GROUP_RAFT, LOG_ENTRY, gone);
     return kv_drop_range(store->kv, (struct kv_range){log_key_bytes(&from), log_key_bytes(&to)},
                          room, thoroughly, e);

@@ -32,6 +32,7 @@ struct log_store {
     /* What readers may count on: lowered before rows go, raised after rows came. A reader that
      * misses a row and finds another number of cuts than before has lost a race, not a row. */
     _Atomic uint64_t readable_base, readable_last, cuts;
+    _Atomic uint64_t durable_base; /* no crash brings the entries up to it back */
 
     /* The batch in the making. */
     struct arena arena;

@@ -17,7 +17,9 @@
 #include "base/panic.h"
 #include "base/prng.h"
 #include "kv/kv.h"
+#include "kv/kv_backend.h"
 #include "kv/log_store.h"
+#include "kv/log_store_internal.h"
 #include "kv_place.h"
 
 static enum status open_log(const struct place *place, struct log_store **store,
@@ -678,21 +680,57 @@ static void a_log_at_rest_gives_back_what_a_busy_one_leaves(void **state)
     place_close(&place);
 }
 
-/* RocksDB takes the end of a range of whole files as part of it: a file whose last row is the
- * first that stays went too. Here files hold four entries, and each is the first one once. */
-static void what_stays_is_there_wherever_the_log_is_cut(void **state)
+/* Entries 21 to 40, four to a file, in files that can be removed whole. */
+static struct log_store *log_in_whole_files(struct place *place)
 {
-    (void)state;
-    struct place place;
     struct log_store *store;
     struct log_recovered found;
-    place_open(&place, PLACE_REAL, 1);
-    MUST(open_log(&place, &store, &found, error));
+    place_open(place, PLACE_REAL, 1);
+    MUST(open_log(place, &store, &found, error));
     log_recovered_clear(&found);
     for (uint64_t index = 1; index <= 40; index++)
         append(store, index, 1, 1 << 20);
     MUST(log_store_compact(store, 20, 1, error));
-    MUST(log_store_reclaim(store, UINT64_MAX, true, error)); /* leaves files that can be removed */
+    MUST(log_store_reclaim(store, UINT64_MAX, true, error));
+    return store;
+}
+
+static struct log_store *reclaimed_store;
+
+static enum status reclaim_instead_of_writing(struct kv *kv, const struct kv_change *changes,
+                                              size_t count, struct error *e)
+{
+    (void)kv, (void)changes, (void)count, (void)e;
+    MUST(log_store_reclaim(reclaimed_store, UINT64_MAX, false, error));
+    return STATUS_IO;
+}
+
+/* A worker gives space back while the next cut is on its way, and the node ends before its sync. */
+static void a_cut_that_is_not_durable_gives_no_file_back(void **state)
+{
+    (void)state;
+    struct place place;
+    struct log_recovered found;
+    struct log_store *store = reclaimed_store = log_in_whole_files(&place);
+    struct kv_ops ops = *store->kv->ops;
+    ops.write = reclaim_instead_of_writing;
+    store->kv->ops = &ops;
+    assert_int_equal(log_store_compact(store, 35, 1, NULL), STATUS_IO);
+    log_store_close(store);
+    MUST(open_log(&place, &store, &found, error));
+    assert_int_equal(found.base_index, 20);
+    log_recovered_clear(&found);
+    log_store_close(store);
+    place_close(&place);
+}
+
+/* RocksDB takes the end of a range of whole files as part of it: a file whose last row is the
+ * first that stays went too. Here each entry of a file is the first one once. */
+static void what_stays_is_there_wherever_the_log_is_cut(void **state)
+{
+    (void)state;
+    struct place place;
+    struct log_store *store = log_in_whole_files(&place);
     struct log_block block = {0};
     for (uint64_t index = 21; index < 40; index++) {
         MUST(log_store_compact(store, index, 1, error));
@@ -932,6 +970,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_deleted_range_gives_its_files_back_and_no_row_comes_back),
         cmocka_unit_test(files_are_not_given_back_under_a_brief_snapshot),
         cmocka_unit_test(a_log_at_rest_gives_back_what_a_busy_one_leaves),
+        cmocka_unit_test(a_cut_that_is_not_durable_gives_no_file_back),
         cmocka_unit_test(what_stays_is_there_wherever_the_log_is_cut),
         cmocka_unit_test(space_is_given_back_only_where_there_is_room_for_what_stays),
         cmocka_unit_test(what_can_be_smaller_is_smaller_in_the_log_s_files),
