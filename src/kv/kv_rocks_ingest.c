@@ -20,11 +20,34 @@
 #define READ_BACK_BYTES ((off_t)128 << 10) /* Linux cuts one hint to the device's readahead */
 #define READ_BACK_US 1000000
 
+/* The files of one ingest, in their order; any may lack. Spacers come first. */
+enum { FILE_RANGES = KV_LEVELS, FILE_ROWS, FILES_MAX };
+
 /* The path of a file to be ingested. */
 static void ingest_path(const struct kv_rocks *k, const char *name, char path[static DISK_PATH_MAX])
 {
     const int size = snprintf(path, DISK_PATH_MAX, "%s/" ROCKS_INGEST_DIR "/%s", k->path, name);
     CHECK(size > 0 && size < DISK_PATH_MAX); /* sweep_ingest_dir() made a longer one */
+}
+
+static void file_path(const struct kv_rocks *k, size_t file, char path[static DISK_PATH_MAX])
+{
+    char spacer[40];
+    snprintf(spacer, sizeof(spacer), "spacer-%zu.sst", file);
+    ingest_path(k, file == FILE_ROWS ? "rows.sst" : file == FILE_RANGES ? "ranges.sst" : spacer,
+                path);
+}
+
+/* A name that could not be removed after an ingest is one of a live file: writing would cut it. */
+static enum status remove_files(const struct kv_rocks *k, struct error *e)
+{
+    enum status status = STATUS_OK;
+    for (size_t file = 0; status == STATUS_OK && file < FILES_MAX; file++) {
+        char path[DISK_PATH_MAX];
+        file_path(k, file, path);
+        status = disk_remove(k->disk, path, e);
+    }
+    return status;
 }
 
 /* It is mostly empty, and clean-up jobs remove such. An error shows at its first file. */
@@ -104,9 +127,8 @@ static enum status write_spacers(struct kv_rocks *k, const struct written *writt
     const size_t needed = rocks_spacers_needed(k, first, last);
     enum status status = STATUS_OK;
     for (*count = 0; status == STATUS_OK && *count < needed; ++*count) {
-        char name[40], *text = NULL;
-        snprintf(name, sizeof(name), "spacer-%zu.sst", *count);
-        ingest_path(k, name, paths[*count]);
+        char *text = NULL;
+        file_path(k, *count, paths[*count]);
         rocksdb_sstfilewriter_t *file = file_begin(k, paths[*count], &text);
         if (text == NULL)
             rocksdb_sstfilewriter_delete(file, rocks_chars(key), key.size, &text);
@@ -172,12 +194,14 @@ enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct e
     CHECK(!k->read_only);
     char ranges[DISK_PATH_MAX], rows[DISK_PATH_MAX], spacers[KV_LEVELS][DISK_PATH_MAX];
     keep_ingest_dir(k);
-    ingest_path(k, "ranges.sst", ranges);
-    ingest_path(k, "rows.sst", rows);
+    file_path(k, FILE_RANGES, ranges);
+    file_path(k, FILE_ROWS, rows);
 
     struct written written = {0};
     size_t count = 0;
-    enum status status = ingest->range_count > 0 ? write_ranges(k, ingest, ranges, e) : STATUS_OK;
+    enum status status = remove_files(k, e);
+    if (status == STATUS_OK && ingest->range_count > 0)
+        status = write_ranges(k, ingest, ranges, e);
     if (status == STATUS_OK)
         status = write_rows(k, ingest, rows, &written, e);
     if (status == STATUS_OK && written.any_rows) {
@@ -188,7 +212,7 @@ enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct e
     buf_clear(&written.first_key);
     buf_clear(&written.last_key);
 
-    const char *files[KV_LEVELS + 2];
+    const char *files[FILES_MAX];
     for (size_t i = 0; i < count; i++)
         files[i] = spacers[i];
     if (ingest->range_count > 0)
@@ -202,7 +226,7 @@ enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct e
     if (status == STATUS_OK)
         status = kv_remove_dead_files(kv, e);
     for (size_t i = 0; i < count; i++)
-        unlink(files[i]); /* is gone already after success; else the next open sweeps again */
+        unlink(files[i]); /* is gone already after success; else the next ingest tries again */
     return status;
 }
 

@@ -4,6 +4,7 @@
 #include "test.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
@@ -27,6 +28,7 @@ static struct {
     off_t offset;
     bool first_blocks; /* counts no others */
     _Atomic int write_error; /* an errno */
+    _Atomic bool keeps_names; /* unlink() fails */
     uint64_t free_bytes; /* 0: as much as there is */
 } bad;
 
@@ -73,6 +75,15 @@ ssize_t write(int fd, const void *from, size_t size)
         return -1;
     }
     return syscall(SYS_write, fd, from, size);
+}
+
+int unlink(const char *path)
+{
+    if (bad.keeps_names) {
+        errno = EIO;
+        return -1;
+    }
+    return unlinkat(AT_FDCWD, path, 0);
 }
 
 int statvfs(const char *path, struct statvfs *info)
@@ -252,6 +263,34 @@ static void a_bit_that_changed_hides_no_row(void **state)
 }
 
 /* The flush tries again, as on a full disk. */
+static unsigned count_rows(struct kv *kv)
+{
+    unsigned count = 0;
+    struct kv_iterator *i = kv_iterate(kv, KV_RANGE_ALL);
+    for (bool is_row = kv_iterator_first(i); is_row; is_row = kv_iterator_next(i))
+        count++;
+    MUST(kv_iterator_status(i, error));
+    kv_iterator_free(i);
+    return count;
+}
+
+static void a_flush_does_not_write_into_the_file_of_the_one_before(void **state)
+{
+    (void)state;
+    struct place place;
+    struct error e;
+    place_open(&place, PLACE_REAL, 1);
+    struct kv *kv = open_state(&place, false, &e);
+    assert_non_null(kv);
+    bad.keeps_names = true;
+    take_in(kv, (struct some_rows){0, 100, 1, "", ""}, NULL);
+    bad.keeps_names = false;
+    take_in(kv, (struct some_rows){100, 110, 1, "", ""}, NULL);
+    assert_int_equal(count_rows(kv), 110);
+    kv_close(kv);
+    place_close(&place);
+}
+
 static void an_exceeded_quota_is_a_full_disk(void **state)
 {
     (void)state;
@@ -454,6 +493,7 @@ int main(void)
         cmocka_unit_test(a_read_that_fails_once_hides_no_row),
         cmocka_unit_test(a_block_that_cannot_be_read_hides_no_row),
         cmocka_unit_test(a_bit_that_changed_hides_no_row),
+        cmocka_unit_test(a_flush_does_not_write_into_the_file_of_the_one_before),
         cmocka_unit_test(an_exceeded_quota_is_a_full_disk),
         cmocka_unit_test(a_compaction_that_meets_a_full_disk_does_not_end_the_process),
         cmocka_unit_test(a_disk_without_room_for_its_opening_is_said_so),
