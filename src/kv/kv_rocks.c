@@ -200,6 +200,14 @@ static enum status look_for_room(struct disk *d, struct kv_rocks *k, uint64_t ho
     return status;
 }
 
+/* The number of the first file that an error names; 0: it has none. */
+static uint64_t file_named_in(const struct kv_rocks *k, const char *text)
+{
+    const char *path = strstr(text, k->path);
+    const char *name = path == NULL ? NULL : strchr(path + strlen(k->path), '/');
+    return name == NULL ? 0 : strtoull(name + 1, NULL, 10);
+}
+
 static enum status open_database(struct kv_rocks *k, struct error *e)
 {
     char *text = NULL;
@@ -212,6 +220,11 @@ static enum status open_database(struct kv_rocks *k, struct error *e)
     k->db = NULL;
     /* There is a database, so a file that cannot be found is one that was lost. */
     const bool lost = strstr(text, "No such file") != NULL;
+    if (lost && !k->wal && !k->read_only &&
+        rocks_open_with_last_ingest(k, file_named_in(k, text))) {
+        rocksdb_free(text);
+        return STATUS_OK;
+    }
     const enum status status = rocks_failed(k->path, text, e);
     if (!lost)
         return status;

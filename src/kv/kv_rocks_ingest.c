@@ -6,9 +6,14 @@
  *
  * A file that overlaps no other gets the number 0, so the first leaves the database at 0. Beside a
  * snapshot of that number, RocksDB's compactions take each row of number 0 for one that a newer
- * row hides, and drop it. So a state that has rows never stays at 0. */
+ * row hides, and drop it. So a state that has rows never stays at 0.
+ *
+ * When the sync of the manifest fails, RocksDB removes its links to the new files, though the
+ * record that names them may be there. Then our own names stay, and the next opening links them
+ * again. */
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -153,8 +158,15 @@ static void read_back(const char *path)
     close(fd);
 }
 
+/* Of the manifest or its directory. */
+static bool is_failed_sync(const char *text)
+{
+    return text != NULL && strstr(text, ".sst:") == NULL &&
+           (strstr(text, "While fsync") != NULL || strstr(text, "While fdatasync") != NULL);
+}
+
 static enum status take_in(struct kv_rocks *k, const char *const *files, size_t count,
-                           struct error *e)
+                           bool *is_in_doubt, struct error *e)
 {
     rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
     rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
@@ -168,7 +180,48 @@ static enum status take_in(struct kv_rocks *k, const char *const *files, size_t 
     if (is_first)
         rocksdb_release_snapshot(k->db, empty);
     rocksdb_ingestexternalfileoptions_destroy(options);
-    return rocks_read_failed(k, text, e); /* what was there before may be what is damaged */
+    *is_in_doubt = is_failed_sync(text);
+    if (!*is_in_doubt)
+        return rocks_read_failed(k, text, e); /* what was there before may be what is damaged */
+    fail(e, STATUS_IO, "%.100s: %.200s", k->path, text); /* also for lack of space: no retry */
+    rocksdb_free(text);
+    return STATUS_IO;
+}
+
+/* With those files as the tables from that number on. Nothing is changed unless it opens. */
+static bool opens_with(struct kv_rocks *k, char files[][DISK_PATH_MAX], size_t count,
+                       uint64_t number)
+{
+    char tables[FILES_MAX][DISK_PATH_MAX], *text = NULL;
+    size_t linked = 0;
+    for (size_t i = 0; i < count; i++) {
+        char name[40];
+        snprintf(name, sizeof(name), "%06" PRIu64 ".sst", number + i);
+        if (disk_join(tables[linked], k->path, name, NULL) == STATUS_OK &&
+            link(files[i], tables[linked]) == 0)
+            linked++;
+    }
+    k->db = rocksdb_open(k->options, k->path, &text);
+    rocksdb_free(text);
+    while (k->db == NULL && linked > 0)
+        unlink(tables[--linked]);
+    return k->db != NULL;
+}
+
+/* The files of one ingest have consecutive numbers, and the missing one may be any of them. RocksDB
+ * compares the size of each table with its manifest. */
+bool rocks_open_with_last_ingest(struct kv_rocks *k, uint64_t missing)
+{
+    char files[FILES_MAX][DISK_PATH_MAX];
+    size_t count = 0;
+    for (size_t file = 0; file < FILES_MAX; file++) {
+        file_path(k, file, files[count]);
+        count += access(files[count], F_OK) == 0;
+    }
+    for (size_t before = 0; before < MIN(count, missing); before++)
+        if (opens_with(k, files, count, missing - before))
+            return true;
+    return false;
 }
 
 /* It deletes a key that no row has. That stays in memory, so a full disk is no matter. */
@@ -219,13 +272,14 @@ enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct e
         files[count++] = ranges;
     if (written.any_rows)
         files[count++] = rows;
+    bool is_in_doubt = false;
     if (status == STATUS_OK && count > 0)
-        status = take_in(k, files, count, e);
+        status = take_in(k, files, count, &is_in_doubt, e);
     if (status == STATUS_OK)
         atomic_fetch_add_explicit(&k->successes, 1, memory_order_relaxed);
     if (status == STATUS_OK)
         status = kv_remove_dead_files(kv, e);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count && !is_in_doubt; i++)
         unlink(files[i]); /* is gone already after success; else the next ingest tries again */
     return status;
 }

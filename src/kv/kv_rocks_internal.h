@@ -70,6 +70,9 @@ void rocks_snapshots_wait(struct kv_rocks *k);
 
 /* The ingests' part of struct kv_ops. */
 enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct error *e);
+/* A state did not open for lack of the table of that number. true: it was one of an ingest whose
+ * sync failed, and the state is open now. */
+bool rocks_open_with_last_ingest(struct kv_rocks *k, uint64_t missing);
 /* At the opening: earlier builds left a state of one flush at sequence number 0. */
 enum status rocks_leave_number_zero(struct kv_rocks *k, struct error *e);
 enum status rocks_give_back(struct kv *kv, const struct kv_range *ranges, size_t count,

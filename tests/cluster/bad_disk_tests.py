@@ -6,7 +6,7 @@ import time
 
 from avow import Client, Cluster, ReplyError
 from disk_tests import SmallDisk, fill, needs_mounts, wait_written
-from shim import DELAY, FAIL, FLIP, FULL, HANG, LIE, READ, SYNC, WRITE, BadDisk, files_of, flip
+from shim import DELAY, FAIL, FAIL_ONCE, FLIP, FULL, HANG, LIE, READ, SYNC, WRITE, BadDisk, files_of, flip
 from snapshot_tests import OPTIONS as SMALL_LOGS
 from snapshot_tests import log_says, wait_for, write_much
 from workload import Load
@@ -377,6 +377,25 @@ def a_lone_voter_with_a_damaged_state_throws_nothing_away():
         cluster.close()
 
 
+def a_lone_voter_whose_flush_fails_at_its_last_sync_starts_again():
+    with Cluster(1, namespaces=False, options=SMALL_LOGS) as cluster:
+        node = cluster.nodes[0]
+        disk = BadDisk(node)
+        cluster.form()
+        node.call("SET", "a", "1")
+        write_much(node, 5, random.Random(9))
+        node.call("SAVE")
+        wait_for("the log was not cut", lambda: int(node.info("raft")["raft_log_first_index"]) > 1, 20)
+        node.call("SET", "b", "2")
+        disk.set(FAIL_ONCE, SYNC, "state/1/MANIFEST", 1)  # the first only reserves numbers for the files
+        node.call("BGSAVE")
+        assert "Nothing is lost" in wait_end(node)
+        forget_last_words(node)
+        node.start()
+        cluster.wait_ready(node)
+        assert node.call("MGET", "a", "b") == [b"1", b"2"]
+
+
 def a_bad_block_fails_the_save_of_a_lone_voter_and_does_not_end_it():
     with Cluster(1, namespaces=False) as cluster:
         node = cluster.nodes[0]
@@ -572,7 +591,7 @@ TESTS = [
     slow_syncs_of_a_follower_hold_nobody_up, all_nodes_lose_power_and_what_was_acknowledged_is_there,
     all_nodes_lose_power_and_tails_are_torn, a_disk_that_lies_about_syncs_is_found_out,
     flipped_bits_in_the_log_are_not_believed, flipped_bits_in_rows_are_found_and_the_state_is_made_anew,
-    damage_that_a_save_finds_is_known_to_the_next_start,
+    damage_that_a_save_finds_is_known_to_the_next_start, a_lone_voter_whose_flush_fails_at_its_last_sync_starts_again,
     a_state_that_is_gone_is_made_anew, a_lone_voter_with_a_damaged_state_throws_nothing_away,
     unreadable_rows_end_the_node_and_it_goes_on_when_they_can_be_read,
     flipped_bits_in_a_snapshot_are_not_installed, a_bad_block_fails_the_save_of_a_lone_voter_and_does_not_end_it,

@@ -28,6 +28,8 @@ static struct {
     off_t offset;
     bool first_blocks; /* counts no others */
     _Atomic int write_error; /* an errno */
+    _Atomic int sync_error;  /* the same, of all syncs behind the good ones */
+    _Atomic int good_syncs;
     _Atomic bool keeps_names; /* unlink() fails */
     uint64_t free_bytes; /* 0: as much as there is */
 } bad;
@@ -75,6 +77,26 @@ ssize_t write(int fd, const void *from, size_t size)
         return -1;
     }
     return syscall(SYS_write, fd, from, size);
+}
+
+static int sync_by(long call, int fd)
+{
+    const int failure = bad.sync_error;
+    if (failure != 0 && bad.good_syncs-- <= 0) {
+        errno = failure;
+        return -1;
+    }
+    return (int)syscall(call, fd);
+}
+
+int fsync(int fd)
+{
+    return sync_by(SYS_fsync, fd);
+}
+
+int fdatasync(int fd)
+{
+    return sync_by(SYS_fdatasync, fd);
 }
 
 int unlink(const char *path)
@@ -272,6 +294,46 @@ static unsigned count_rows(struct kv *kv)
     MUST(kv_iterator_status(i, error));
     kv_iterator_free(i);
     return count;
+}
+
+/* false: the flush has no more syncs than these. */
+static bool flush_until_syncs_fail(int good_syncs, int failure)
+{
+    struct place place;
+    struct error e;
+    place_open(&place, PLACE_REAL, 1);
+    struct kv *kv = open_state(&place, false, &e);
+    assert_non_null(kv);
+    take_in(kv, (struct some_rows){0, 100, 1, "", ""}, NULL);
+    struct some_rows rows = {99, 105, 1, "", ""};
+    const struct kv_range gone = {BYTES("row 000000"), BYTES("row 000050")};
+    bad.good_syncs = good_syncs;
+    bad.sync_error = failure;
+    const enum status status = kv_ingest(kv, &(struct kv_ingest){next_row, &rows, &gone, 1}, &e);
+    kv_close(kv);
+    bad.sync_error = 0;
+    for (int start = 0; start < 2; start++) {
+        kv = open_state(&place, false, &e);
+        if (kv == NULL)
+            fail_msg("after %d syncs: %s", good_syncs, e.text);
+        const unsigned count = count_rows(kv);
+        assert_true(count == 55 || (count == 100 && status != STATUS_OK));
+        kv_close(kv);
+    }
+    place_close(&place);
+    return status != STATUS_OK;
+}
+
+static void a_flush_whose_sync_fails_leaves_the_state_before_or_after_it(void **state)
+{
+    (void)state;
+    const int failures[] = {EIO, ENOSPC};
+    for (size_t i = 0; i < ARRAY_COUNT(failures); i++) {
+        int good_syncs = 0;
+        while (flush_until_syncs_fail(good_syncs, failures[i]))
+            good_syncs++;
+        assert_true(good_syncs > 2);
+    }
 }
 
 static void a_flush_does_not_write_into_the_file_of_the_one_before(void **state)
@@ -493,6 +555,7 @@ int main(void)
         cmocka_unit_test(a_read_that_fails_once_hides_no_row),
         cmocka_unit_test(a_block_that_cannot_be_read_hides_no_row),
         cmocka_unit_test(a_bit_that_changed_hides_no_row),
+        cmocka_unit_test(a_flush_whose_sync_fails_leaves_the_state_before_or_after_it),
         cmocka_unit_test(a_flush_does_not_write_into_the_file_of_the_one_before),
         cmocka_unit_test(an_exceeded_quota_is_a_full_disk),
         cmocka_unit_test(a_compaction_that_meets_a_full_disk_does_not_end_the_process),
