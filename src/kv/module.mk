@@ -17,7 +17,7 @@ libkv_a_SOURCES = \
 KV_TESTS = tests/unit/test_kv tests/unit/test_kv_rocks tests/unit/test_log_store \
 	tests/unit/test_state_store tests/unit/test_backup tests/unit/test_kv_damage \
 	tests/unit/test_trash tests/unit/test_kv_windows tests/unit/test_log_compress \
-	tests/unit/test_kv_levels
+	tests/unit/test_kv_levels tests/unit/test_kv_history
 KV_TEST_LIBS = libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
 check_PROGRAMS += $(KV_TESTS)
 
@@ -48,6 +48,10 @@ tests_unit_test_kv_rocks_LDADD = $(KV_TEST_LIBS)
 tests_unit_test_kv_levels_SOURCES = tests/unit/test_kv_levels.c tests/unit/kv_place.h
 tests_unit_test_kv_levels_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_kv_levels_LDADD = $(KV_TEST_LIBS)
+
+tests_unit_test_kv_history_SOURCES = tests/unit/test_kv_history.c tests/unit/kv_place.h
+tests_unit_test_kv_history_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(ROCKSDB_CFLAGS)
+tests_unit_test_kv_history_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_damage_SOURCES = tests/unit/test_kv_damage.c tests/unit/kv_place.h
 tests_unit_test_kv_damage_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
