@@ -278,11 +278,20 @@ static void end_older(struct peer_conn *c)
     peer_conn_end(older, false, "replaced");
 }
 
+/* Two processes cannot have one address; a node whose network comes and goes keeps its own. */
+static bool are_from_two_places(const struct peer_conn *a, const struct peer_conn *b)
+{
+    char one[64], other[64];
+    return !address_equal(&a->hello.announce, &b->hello.announce) ||
+           (peer_socket_their_host(a->stream.fd, one) &&
+            peer_socket_their_host(b->stream.fd, other) && strcmp(one, other) != 0);
+}
+
 static bool has_rival(const struct peer_conn *c, char why[static 200])
 {
     const struct peer_conn *older = older_of(c);
     if (older == NULL || !older->has_taken_back ||
-        clock_boot_us() - older->replaced_us >= DEFENDED_US)
+        clock_boot_us() - older->replaced_us >= DEFENDED_US || !are_from_two_places(c, older))
         return false;
     snprintf(why, 200, "two processes run as node %" PRIu64 ": stop the one whose directory is a "
              "copy", c->hello.from);

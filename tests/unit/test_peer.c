@@ -682,13 +682,16 @@ static void a_second_connection_of_a_node_replaces_the_first(void **state)
     struct end b;
     const struct peers_options ob = options(2);
     end_open(&b, &ob);
-    const int first = raw_peer(&b);
-    const int second = raw_peer(&b);
-    assert_true(raw_is_closed(&b, first));
-    raw_send(second, BYTES("$2\r\nok\r\n"));
-    RUN_UNTIL(&b, NULL, b.consensus.frames == 1);
-    close(first);
-    close(second);
+    int last = raw_peer(&b);
+    for (size_t i = 1; i <= 5; i++) { /* however often: its network may come and go */
+        const int next = raw_peer(&b);
+        assert_true(raw_is_closed(&b, last));
+        raw_send(next, BYTES("$2\r\nok\r\n"));
+        RUN_UNTIL(&b, NULL, b.consensus.frames == i);
+        close(last);
+        last = next;
+    }
+    close(last);
     end_close(&b);
 }
 
