@@ -85,6 +85,7 @@ void panic_at(const char *file, int line, const char *format, ...)
     if (panicking)
         abort();
     panicking = true;
+    const unsigned alarm_s = alarm(LAST_WORDS_S);
 
     char message[MESSAGE_MAX];
     const int prefix = snprintf(message, sizeof(message), "%s:%d: ", file, line);
@@ -105,6 +106,7 @@ void panic_at(const char *file, int line, const char *format, ...)
 
     void (*hook)(void *, const char *) = atomic_load(&panic_hook);
     if (hook != NULL && !atomic_flag_test_and_set(&hook_called)) {
+        alarm(alarm_s);
         panicking = false; /* the hook may longjmp away; if it panics, hook_called ends that */
         hook(panic_context, message);
     }

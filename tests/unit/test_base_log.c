@@ -2,6 +2,7 @@
 
 #include "test.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -282,6 +283,30 @@ static void a_panic_ends_the_process_even_if_the_hook_panics(void **state)
     }
 }
 
+static void a_panic_ends_the_process_though_nobody_reads_its_words(void **state)
+{
+    (void)state;
+    int ends[2];
+    assert_int_equal(pipe(ends), 0);
+    const pid_t pid = fork();
+    assert_true(pid >= 0);
+    if (pid == 0) {
+        fcntl(ends[1], F_SETFL, O_NONBLOCK);
+        while (write(ends[1], "x", 1) == 1)
+            continue;
+        fcntl(ends[1], F_SETFL, 0);
+        close(ends[0]);
+        dup2(ends[1], STDERR_FILENO);
+        panic("on purpose");
+    }
+    int status = 0;
+    for (int i = 0; i < 300 && waitpid(pid, &status, WNOHANG) == 0; i++)
+        usleep(100000);
+    close(ends[0]);
+    close(ends[1]);
+    assert_true(WIFSIGNALED(status));
+}
+
 static void an_abort_of_a_library_is_explained(void **state)
 {
     (void)state;
@@ -322,6 +347,7 @@ int main(void)
         cmocka_unit_test(a_path_that_cannot_be_opened_is_an_error),
         cmocka_unit_test(a_panic_calls_the_hook_with_its_message),
         cmocka_unit_test(a_panic_ends_the_process_even_if_the_hook_panics),
+        cmocka_unit_test(a_panic_ends_the_process_though_nobody_reads_its_words),
         cmocka_unit_test(an_abort_of_a_library_is_explained),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
