@@ -175,6 +175,11 @@ void keyspace_split_long_rows(struct keyspace *k, bool does)
     k->splits_long_rows = does;
 }
 
+void keyspace_draw_outside_holes(struct keyspace *k, bool does)
+{
+    k->draws_outside_holes = does;
+}
+
 /* --- position and time ----------------------------------------------------------------------- */
 
 struct applied keyspace_applied(const struct keyspace *k)

@@ -53,6 +53,8 @@ void keyspace_write_short_rows(struct keyspace *k, bool does);
 void keyspace_delete_spans(struct keyspace *k, bool does);
 /* Whether long members of sorted sets get smaller blocks and longer bounds (object_fences.c). */
 void keyspace_split_long_rows(struct keyspace *k, bool does);
+/* Whether writes, as reads, draw again when they meet a hole of hashes (object_random.c). */
+void keyspace_draw_outside_holes(struct keyspace *k, bool does);
 
 /* --- the applied position and the clock ------------------------------------------------------ */
 

@@ -71,7 +71,7 @@ void object_random(struct object *o, uint8_t space, struct prng *chance, struct 
     struct object_cursor cursor;
     if (counts) {
         object_seek(o, &cursor, space, BYTES_NONE, FORWARD);
-    } else if (keyspace_is_read_only(o->keyspace)) {
+    } else if (keyspace_is_read_only(o->keyspace) || o->keyspace->draws_outside_holes) {
         seek_outside_holes(o, &cursor, space, from, chance, subkey, value);
         steps--;
     } else {

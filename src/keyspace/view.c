@@ -163,6 +163,7 @@ void view_stored_write(struct keyspace *k, uint64_t now_ms)
 {
     keyspace_read_end(k);
     keyspace_delete_spans(k, true);
+    keyspace_draw_outside_holes(k, true);
     keyspace_entry_begin(k, k->applied.index + 1, k->applied.term, now_ms);
     keyspace_request_begin(k, 1);
 }

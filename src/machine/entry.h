@@ -160,6 +160,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_USES_TOLD 17 /* RELAYED_USES */
 #define FEATURE_LEVEL_OVERFULL 17 /* evict_note_limit() */
 #define FEATURE_LEVEL_LONG_FENCES 17 /* keyspace_split_long_rows() */
+#define FEATURE_LEVEL_EVEN_DRAWS 21 /* keyspace_draw_outside_holes() */
 #define FEATURE_LEVEL_SERVER_AT_LOAD 18 /* Valkey's name of redis, in FUNCTION LOAD */
 #define FEATURE_LEVEL_JSON_ARRAYS 18 /* cjson.decode_array_with_array_mt() */
 #define FEATURE_LEVEL_CHECKED_DATABASE 18 /* redis.acl_check_cmd() knows the selected one */

@@ -136,6 +136,7 @@ static void take_level(struct machine *m, struct bytes config)
     keyspace_write_short_rows(m->keyspace, m->level >= FEATURE_LEVEL_SHORT_ROWS);
     keyspace_delete_spans(m->keyspace, m->level >= FEATURE_LEVEL_SPANS);
     keyspace_split_long_rows(m->keyspace, m->level >= FEATURE_LEVEL_LONG_FENCES);
+    keyspace_draw_outside_holes(m->keyspace, m->level >= FEATURE_LEVEL_EVEN_DRAWS);
 }
 
 void machine_reload(struct machine *m)

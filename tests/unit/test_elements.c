@@ -196,10 +196,19 @@ static void check_drained(int gone, uint32_t popped_sum)
     for (int i = 0; i < 20; i++)
         sum = crc32c(sum, run(&w, "spop k"));
     assert_int_equal(sum, popped_sum);
+
+    int is_first[NUMBERS_MAX] = {0}, popped[NUMBERS_MAX] = {0}, popped_first = 0;
+    keyspace_draw_outside_holes(w.keyspace, true);
+    count_numbers(run(&w, "sscan k 0 count 100"), is_first);
+    for (int i = 0; i < 100; i++)
+        count_numbers(run(&w, "spop k"), popped);
+    for (int n = 0; n < NUMBERS_MAX; n++)
+        popped_first += is_first[n] * popped[n];
+    assert_in_range(popped_first, 0, 3 * 100 * 100 / left + 3);
     world_close(&w);
 }
 
-/* The sums are of d3d6e79: writes draw as before. */
+/* The sums are of d3d6e79: below level 21 writes draw as there. */
 static void reads_draw_evenly_from_a_set_that_a_scan_has_drained(void **state)
 {
     (void)state;
