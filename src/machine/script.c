@@ -259,8 +259,10 @@ static bool oldest(struct keyspace *k, uint8_t sha[static SHA1_SIZE])
     return there;
 }
 
-/* Retires the oldest, drops those that were retired. */
-static void make_room(struct keyspace *k, struct script_totals *t, size_t more)
+/* Below FEATURE_LEVEL_SCRIPTS_RETIRED: retires the oldest, drops those that were retired. What EVAL
+ * brings may go over the bound a little, as long as there is something to retire. */
+static bool make_shared_room(struct keyspace *k, struct script_totals *t, size_t more,
+                             enum script_state state)
 {
     uint8_t sha[SHA1_SIZE];
     for (int i = 0; i < ROOM_STEPS && is_full(t, more) && oldest(k, sha); i++) {
@@ -272,13 +274,52 @@ static void make_room(struct keyspace *k, struct script_totals *t, size_t more)
         else
             row_store(k, t, sha, STATE_RETIRED, &row);
     }
+    return !is_full(t, more) || (t->count < 2 * SCRIPTS_MAX && t->bytes < 2 * SCRIPTS_BYTES_MAX &&
+                                 state == STATE_EVALED);
 }
 
-/* false: there is no room for what is to stay. What EVAL brings may go over the bound a little, as
- * long as there is something to retire. */
-static bool table_add(struct keyspace *k, const uint8_t *sha, struct bytes source,
+static bool is_overfull(const struct script_totals *t, size_t more)
+{
+    return t->count >= 2 * SCRIPTS_MAX || t->bytes + more > 2 * SCRIPTS_BYTES_MAX;
+}
+
+/* The totals lack the bytes of known scripts. These do not grow if as many are retired as come. */
+static bool must_retire(const struct script_totals *t, size_t more, uint64_t retired_bytes)
+{
+    return t->known >= SCRIPTS_MAX ||
+           (retired_bytes < more && t->bytes + more > SCRIPTS_BYTES_MAX + retired_bytes);
+}
+
+/* Retires just as much as comes. Retired scripts have as much room again as known ones, so each
+ * stays for a whole round of the order. false: loaded scripts leave no room. */
+static bool make_room(struct keyspace *k, struct script_totals *t, size_t more,
                       enum script_state state)
 {
+    const uint64_t last = t->number;
+    uint64_t retired_bytes = 0;
+    uint8_t sha[SHA1_SIZE];
+    int dropped = 0;
+    while (is_overfull(t, more) || (dropped < ROOM_STEPS && must_retire(t, more, retired_bytes))) {
+        struct script_row row;
+        const bool there = oldest(k, sha) && row_load(k, sha, &row);
+        if (!there || (row.number > last && !is_overfull(t, more)))
+            return state == STATE_EVALED && !is_overfull(t, more);
+        if (row.state == STATE_RETIRED) {
+            row_drop(k, t, sha, &row);
+            dropped++;
+        } else {
+            retired_bytes += script_source(k, sha).size;
+            row_store(k, t, sha, STATE_RETIRED, &row);
+        }
+    }
+    return true;
+}
+
+/* false: there is no room. */
+static bool table_add(const struct exec *x, const uint8_t *sha, struct bytes source,
+                      enum script_state state)
+{
+    struct keyspace *k = x->keyspace;
     struct script_totals t = table_load(k);
     struct script_row row;
     if (row_load(k, sha, &row)) {
@@ -287,10 +328,9 @@ static bool table_add(struct keyspace *k, const uint8_t *sha, struct bytes sourc
         table_store(k, &t);
         return true;
     }
-    make_room(k, &t, source.size);
-    const bool has_room = !is_full(&t, source.size) ||
-                          (t.count < 2 * SCRIPTS_MAX && t.bytes < 2 * SCRIPTS_BYTES_MAX &&
-                           state == STATE_EVALED);
+    const bool has_room = x->level >= FEATURE_LEVEL_SCRIPTS_RETIRED
+                              ? make_room(k, &t, source.size, state)
+                              : make_shared_room(k, &t, source.size, state);
     if (has_room) {
         uint8_t key[ROW_KEY_SIZE];
         keyspace_row_put(k, row_key('t', sha, key), source);
@@ -569,7 +609,7 @@ static bool find_source(struct machine *m, struct exec *x, bool by_sha, uint8_t 
         }
         *source = script_source(k, sha);
         if (by_sha && row.state == STATE_RETIRED)
-            table_add(k, sha, *source, STATE_EVALED);
+            table_add(x, sha, *source, STATE_EVALED);
         return true;
     }
     *source = x->args[1];
@@ -583,7 +623,7 @@ static bool find_source(struct machine *m, struct exec *x, bool by_sha, uint8_t 
         return false;
     }
     if (!keyspace_is_read_only(k))
-        table_add(k, sha, *source, STATE_EVALED);
+        table_add(x, sha, *source, STATE_EVALED);
     return true;
 }
 
@@ -633,7 +673,7 @@ static void script_load(struct machine *m, struct exec *x, bool for_eval)
     if (!check_source(m, x, x->args[2]))
         return;
     sha1(x->args[2], sha);
-    if (!table_add(x->keyspace, sha, x->args[2], for_eval ? STATE_EVALED : STATE_LOADED)) {
+    if (!table_add(x, sha, x->args[2], for_eval ? STATE_EVALED : STATE_LOADED)) {
         reply_error(x, "ERR the table of scripts is full (10000 scripts or 64 MiB): SCRIPT FLUSH");
         return;
     }

@@ -12,7 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/encode.h"
 #include "base/prng.h"
+#include "machine/machine_internal.h"
 #include "machine/script_text.h"
 #include "machine_world.h"
 
@@ -594,6 +596,93 @@ static void the_table_of_scripts_has_an_end(void **state)
     world_clear(&w);
 }
 
+/* The script of this number, filled up to size. */
+static const char *add_script(struct world *w, bool is_loaded, int number, size_t size)
+{
+    struct buf source = {0};
+    buf_printf(&source, "return %d --", number);
+    while (source.size < size)
+        buf_printf(&source, "%1000s", "");
+    const struct bytes load[] = {BYTES("SCRIPT"), BYTES("LOAD"), buf_bytes(&source)};
+    const struct bytes eval[] = {BYTES("EVAL"), buf_bytes(&source), BYTES("0")};
+    const struct request r = {.kind = REQ_COMMAND, .args = is_loaded ? load : eval, .arg_count = 3};
+    buf_reset(&w->events);
+    const char *reply = apply_request_of(w, &r);
+    buf_clear(&source);
+    return reply;
+}
+
+static const struct {
+    int count; /* that fill the table */
+    size_t size;
+} fillings[] = {{10000, 0}, {64, 1040000}};
+
+static void scripts_of_eval_leave_room_for_script_load_from_level_21_on(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, FEATURE_LEVEL_SCRIPTS_RETIRED - 1);
+    int n = 0;
+    while (n < 10000)
+        add_script(&w, false, n++, 0);
+    assert_non_null(strstr(add_script(&w, true, n++, 0), "is full"));
+    world_raise_level(&w, FEATURE_LEVEL_SCRIPTS_RETIRED);
+    for (; n < 32000; n++)
+        assert_int_equal(*add_script(&w, n % 50 == 1, n, 0), n % 50 == 1 ? '$' : ':');
+    assert_int_equal(machine_script_count(w.m), 10000);
+    for (int i = 0; i < 150; i++) /* few large ones behind many small ones */
+        assert_int_equal(*add_script(&w, i % 5 == 0, n++, 1040000), i % 5 == 0 ? '$' : ':');
+    world_clear(&w);
+}
+
+static void only_loaded_scripts_fill_the_table(void **state)
+{
+    (void)state;
+    for (size_t f = 0; f < ARRAY_COUNT(fillings); f++) {
+        struct world w;
+        world_init(&w, CACHE_BYTES);
+        world_raise_level(&w, FEATURE_LEVEL_SCRIPTS_RETIRED);
+        const size_t size = fillings[f].size;
+        int n = 0;
+        for (int round = 0; round < 3; round++) {
+            for (int i = 0; i < fillings[f].count; i++)
+                assert_int_equal(*add_script(&w, true, n++, size), '$');
+            if (round == 0) {
+                assert_non_null(strstr(add_script(&w, true, n++, size), "is full"));
+                assert_int_equal(*add_script(&w, false, n++, size), ':');
+            }
+            assert_string_equal(run(&w, "SCRIPT FLUSH"), "+OK\r\n");
+        }
+        struct bytes totals;
+        assert_true(keyspace_system_get(w.m->keyspace, BYTES("scripts"), &totals));
+        assert_in_range(get_le64(bytes_data(totals) + 8), 0, 20000);
+        assert_in_range(get_le64(bytes_data(totals) + 16), 0, 128 << 20);
+        world_clear(&w);
+    }
+}
+
+/* Whenever the origin shortens it, a quarter of a table of new scripts may be ahead in the log. */
+static void eval_by_sha_outlives_the_scripts_of_others(void **state)
+{
+    (void)state;
+    const char *const words[] = {
+        "EVAL", "return 'some words, so that the sha is shorter than the source of it'", "0"};
+    for (size_t f = 0; f < ARRAY_COUNT(fillings); f++) {
+        struct world w;
+        world_init(&w, CACHE_BYTES);
+        world_raise_level(&w, FEATURE_LEVEL_SCRIPTS_RETIRED);
+        for (int round = 0, n = 0; round < 14; round++) {
+            struct request r = request_of(&w, words, 3);
+            machine_script_shorten(w.m, &r, &w.arena);
+            for (int i = 0; i < fillings[f].count / 4; i++)
+                add_script(&w, false, n++, fillings[f].size);
+            assert_non_null(strstr(apply_request_of(&w, &r), "some words"));
+        }
+        world_clear(&w);
+    }
+}
+
 /* --- bytes of anybody ------------------------------------------------------------------------- */
 
 /* TSan does not see longjmp leave the frames of decoders, and its stack overflows. */
@@ -830,6 +919,9 @@ int main(void)
         cmocka_unit_test(scripts_of_later_servers_run_from_level_5_on),
         cmocka_unit_test(eval_by_sha_outlives_a_flush),
         cmocka_unit_test(the_table_of_scripts_has_an_end),
+        cmocka_unit_test(scripts_of_eval_leave_room_for_script_load_from_level_21_on),
+        cmocka_unit_test(only_loaded_scripts_fill_the_table),
+        cmocka_unit_test(eval_by_sha_outlives_the_scripts_of_others),
         cmocka_unit_test(decoders_survive_any_bytes),
         cmocka_unit_test(whole_numbers_are_printed_and_raised_as_all_others),
         cmocka_unit_test(only_commands_that_are_spelled_out_show_a_reader),
