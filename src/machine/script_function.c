@@ -525,6 +525,21 @@ static bool read_libraries(struct exec *x, struct rdb_value *v)
     panic("no such result");
 }
 
+/* Before any is loaded: a function may have moved to a library that comes earlier. */
+static void drop_replaced(struct machine *m, struct exec *x, const struct rdb_value *v)
+{
+    struct totals t = totals_load(x->keyspace);
+    struct buf error = {0}; /* load_library() tells it */
+    for (size_t i = 0; i < v->count && error.size == 0; i++) {
+        struct bytes name, source;
+        uint64_t number;
+        if (parse_head(v->elements[i], &name, &error) && library_find(x, name, &number, &source))
+            drop_library(m, x, name, &t);
+    }
+    buf_clear(&error);
+    totals_store(x->keyspace, &t);
+}
+
 /* All of them, or none. */
 static void function_restore(struct machine *m, struct exec *x)
 {
@@ -542,6 +557,8 @@ static void function_restore(struct machine *m, struct exec *x)
     keyspace_savepoint_begin(x->keyspace);
     if (policy == POLICY_FLUSH)
         drop_all(m, x);
+    if (policy == POLICY_REPLACE && x->level >= FEATURE_LEVEL_FUNCTIONS_MOVE)
+        drop_replaced(m, x, &v);
     for (size_t i = 0; i < v.count && good; i++)
         good = load_library(m, x, v.elements[i], policy, &error);
     if (good) {

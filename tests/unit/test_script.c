@@ -14,6 +14,7 @@
 
 #include "base/encode.h"
 #include "base/prng.h"
+#include "command/rdb.h"
 #include "machine/machine_internal.h"
 #include "machine/script_text.h"
 #include "machine_world.h"
@@ -900,6 +901,44 @@ static void acl_check_cmd_knows_the_database_from_level_18_on(void **state)
     world_clear(&w);
 }
 
+static const char *restore_libraries(struct world *w, const char *a, const char *b)
+{
+    struct buf payload = {0};
+    rdb_put_library(&payload, bytes_from_string(a));
+    rdb_put_library(&payload, bytes_from_string(b));
+    rdb_put_footer(&payload, 0);
+    const struct bytes args[] = {BYTES("FUNCTION"), BYTES("RESTORE"), buf_bytes(&payload),
+                                 BYTES("REPLACE")};
+    const struct request r = {.kind = REQ_COMMAND, .args = args, .arg_count = 4};
+    const char *reply = apply_request_of(w, &r);
+    buf_clear(&payload);
+    return reply;
+}
+
+#define LIBRARY(name, f)                                                                           \
+    "#!lua name=" name "\nredis.register_function('" f "', function() return '" name "' end)"
+
+static void functions_move_between_restored_libraries_from_level_21_on(void **state)
+{
+    (void)state;
+    const char *const exists = "-ERR Function g already exists\r\n";
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, FEATURE_LEVEL_FUNCTIONS_MOVE - 1);
+    assert_string_equal(restore_libraries(&w, LIBRARY("a", "f"), LIBRARY("b", "g")), "+OK\r\n");
+    assert_string_equal(restore_libraries(&w, LIBRARY("a", "g"), LIBRARY("b", "f")), exists);
+    world_raise_level(&w, FEATURE_LEVEL_FUNCTIONS_MOVE);
+    assert_string_equal(restore_libraries(&w, LIBRARY("a", "g"), LIBRARY("c", "f")), exists);
+    assert_string_equal(restore_libraries(&w, LIBRARY("a", "g"), LIBRARY("b", "g")), exists);
+    assert_string_equal(restore_libraries(&w, LIBRARY("a", "f"), "return 1"),
+                        "-ERR Missing library metadata\r\n");
+    assert_string_equal(run(&w, "FCALL f 0"), "$1\r\na\r\n");
+    assert_string_equal(restore_libraries(&w, LIBRARY("a", "g"), LIBRARY("b", "f")), "+OK\r\n");
+    assert_string_equal(run(&w, "FCALL f 0"), "$1\r\nb\r\n");
+    assert_string_equal(run(&w, "FCALL g 0"), "$1\r\na\r\n");
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -928,6 +967,7 @@ int main(void)
         cmocka_unit_test(libraries_of_valkey_load_from_level_18_on),
         cmocka_unit_test(json_keeps_empty_arrays_from_level_18_on),
         cmocka_unit_test(acl_check_cmd_knows_the_database_from_level_18_on),
+        cmocka_unit_test(functions_move_between_restored_libraries_from_level_21_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
