@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/panic.h"
 #include "base/siphash.h"
+#include "command/rdb.h"
 #include "import/batcher.h"
 #include "import/commands.h"
 #include "import/digest.h"
@@ -66,6 +67,8 @@ struct target {
     struct buf request;
     uint64_t bulk_max; /* bytes of an argument that it takes */
     struct link link; /* for what is waited for, while the lanes rest */
+    struct buf *postponed; /* sources of libraries with a function that another has there */
+    size_t postponed_count;
     struct large large;
     struct batcher batcher; /* if it is on, commands go there, not over a lane */
     struct tally tally;
@@ -448,26 +451,76 @@ static bool has_library(struct target *t, struct bytes source)
     return is_there;
 }
 
+static bool await_replies(struct target *t);
+
+static void postpone(struct target *t, struct bytes source)
+{
+    t->postponed = xrealloc(t->postponed, (t->postponed_count + 1) * sizeof(*t->postponed));
+    struct buf *copy = &t->postponed[t->postponed_count++];
+    *copy = (struct buf){0};
+    buf_append_bytes(copy, source);
+}
+
+static void forget_postponed(struct target *t)
+{
+    while (t->postponed_count > 0)
+        buf_clear(&t->postponed[--t->postponed_count]);
+    free(t->postponed);
+    t->postponed = NULL;
+}
+
 /* There are few: each is waited for. */
-bool target_library(struct target *t, struct bytes source)
+static bool load_library(struct target *t, struct bytes source, bool may_postpone)
 {
     const struct bytes load[] = {BYTES("FUNCTION"), BYTES("LOAD"),
                                  t->o.replace ? BYTES("REPLACE") : source, source};
-    redisReply *reply = target_finish(t) ? call(t, load, t->o.replace ? 4 : 3) : NULL;
+    redisReply *reply = await_replies(t) ? call(t, load, t->o.replace ? 4 : 3) : NULL;
     if (reply == NULL)
         return false;
     const bool is_there =
         reply->type == REDIS_REPLY_ERROR && strstr(reply->str, "already exists") != NULL;
+    if (is_there && may_postpone) {
+        postpone(t, source);
+        freeReplyObject(reply);
+        return true;
+    }
     const bool right = reply->type != REDIS_REPLY_ERROR || is_there ||
                        give_up(t, "a library of the source is refused", reply->str);
     if (right && is_there && !has_library(t, source)) {
-        fprintf(stderr, "%s, with other functions, and stays (--replace allows that)\n",
-                reply->str);
+        fprintf(stderr, "%s%s\n", reply->str,
+                t->o.replace ? " in a library that stays (FUNCTION DELETE removes that)"
+                             : ", with other functions, and stays (--replace allows that)");
         t->tally.libraries_differ++;
     }
     t->tally.libraries += right;
     freeReplyObject(reply);
     return t->error.status == STATUS_OK;
+}
+
+bool target_library(struct target *t, struct bytes source)
+{
+    return load_library(t, source, t->o.replace);
+}
+
+/* First together, as they may have exchanged functions; then each, which tells what is refused. */
+static bool load_postponed(struct target *t)
+{
+    if (t->postponed_count == 0)
+        return true;
+    struct buf payload = {0};
+    for (size_t i = 0; i < t->postponed_count; i++)
+        rdb_put_library(&payload, buf_bytes(&t->postponed[i]));
+    rdb_put_footer(&payload, 0);
+    const struct bytes restore[] = {BYTES("FUNCTION"), BYTES("RESTORE"), buf_bytes(&payload),
+                                    BYTES("REPLACE")};
+    if (payload.size <= t->bulk_max)
+        freeReplyObject(call(t, restore, ARRAY_COUNT(restore)));
+    buf_clear(&payload);
+    bool right = true;
+    for (size_t i = 0; i < t->postponed_count && right; i++)
+        right = load_library(t, buf_bytes(&t->postponed[i]), false);
+    forget_postponed(t);
+    return right;
 }
 
 void target_lacks_libraries(struct target *t, const char *why)
@@ -569,7 +622,7 @@ bool target_command(struct target *t, struct bytes request, const char *name)
     if (request.size > t->bulk_max && largest_argument(request) > t->bulk_max)
         return give_up(t, "a command of the source has an argument that is larger than",
                        "proto-max-bulk-len (CONFIG SET it there)");
-    if (!t->in_order && !target_keep_order(t))
+    if ((!t->in_order || t->postponed_count > 0) && !target_keep_order(t))
         return false;
     if (!t->batcher.is_on && !(make_room(t, WINDOW_LEFT, WINDOW_BYTES) && renew_if_closed(t)))
         return false;
@@ -595,7 +648,7 @@ void target_left_out(struct target *t, const struct rdb_key *key, const char *wh
     tally_left_out(&t->tally, key, what);
 }
 
-bool target_finish(struct target *t)
+static bool await_replies(struct target *t)
 {
     struct lane *const last = t->lane;
     if (t->error.status != STATUS_OK)
@@ -606,6 +659,11 @@ bool target_finish(struct target *t)
                 return false; /* nothing more is done */
     t->lane = last;
     return batcher_finish(&t->batcher) || give_up_commands(t);
+}
+
+bool target_finish(struct target *t)
+{
+    return await_replies(t) && load_postponed(t);
 }
 
 bool target_keep_order(struct target *t)
@@ -673,6 +731,7 @@ void target_free(struct target *t)
         if (lane->c != NULL)
             redisFree(lane->c);
     }
+    forget_postponed(t);
     buf_clear(&t->request);
     link_clear(&t->link);
     batcher_clear(&t->batcher);

@@ -49,7 +49,7 @@ bool target_select(struct target *t, uint32_t db);
 bool target_command(struct target *t, struct bytes request, const char *name);
 bool target_is_in_multi(const struct target *t);
 void target_left_out(struct target *t, const struct rdb_key *key, const char *what);
-/* Waits for all replies. */
+/* Waits for all replies, and loads the libraries that had to wait for later ones. */
 bool target_finish(struct target *t);
 /* From here on what is given later is later there, too: a key may come twice. */
 bool target_keep_order(struct target *t);

@@ -145,6 +145,27 @@ def functions_that_a_source_does_not_show_are_told_as_missing() -> None:
         assert "are left out: NOPERM" in text, text
 
 
+def functions_that_changed_their_library_are_replaced() -> None:
+    def load(client: Client, **functions: str) -> None:
+        client.call("FUNCTION", "FLUSH")
+        for library, name in functions.items():
+            client.call("FUNCTION", "LOAD", f"#!lua name={library}\nredis.register_function('{name}', function() return '{library}' end)")
+
+    with Cluster(1) as cluster, Source(sources()[0]) as source:
+        cluster.form()
+        node = Client(cluster.nodes[0].address)
+        load(source.client, a="f", b="g", c="h")
+        source.client.call("SAVE")
+        for origin in ([source.file("dump.rdb")], ["redis://%s:%d" % source.address, "--scan"]):
+            load(node, a="g", b="f")
+            run_import(*origin, "--replace", "--to", url_of(cluster))
+            assert [node.call("FCALL", name, 0) for name in "fgh"] == [b"a", b"b", b"c"]
+        load(node, other="f")
+        text = run_import(source.file("dump.rdb"), "--replace", "--to", url_of(cluster), status=2)
+        assert "Function f already exists" in text and "3, 1 differ" in text, text
+        assert [node.call("FCALL", name, 0) for name in "fgh"] == [b"other", b"b", b"c"]
+
+
 def a_pipe_is_read_whole_or_named() -> None:
     """The last one ends with the mark that `redis-cli --rdb -` leaves."""
     with Cluster(1) as cluster, Source(sources()[0]) as source:
@@ -246,4 +267,4 @@ TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_fil
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
          a_node_may_restart_or_close_connections_while_the_source_is_quiet, failures_and_restarts_are_handled_without_batches_too,
          a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing,
-         keys_of_a_refused_database_go_into_no_other, an_import_waits_for_a_busy_script]
+         keys_of_a_refused_database_go_into_no_other, an_import_waits_for_a_busy_script, functions_that_changed_their_library_are_replaced]
