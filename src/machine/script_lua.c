@@ -632,10 +632,15 @@ static void after_run(struct script_engine *e)
 /* A function takes memory that runs are charged for, so it is not there below its level. */
 static void rise_to(struct script_engine *e, uint32_t level)
 {
-    if (level < FEATURE_LEVEL_JSON_ARRAYS || e->has_array_marks)
-        return;
-    e->has_array_marks = true;
-    json_add_array_marks(e->lua);
+    if (level >= FEATURE_LEVEL_JSON_ARRAYS && !e->has_array_marks) {
+        e->has_array_marks = true;
+        json_add_array_marks(e->lua);
+    }
+    if (level >= FEATURE_LEVEL_RAW_GLOBALS && !e->has_raw_globals) {
+        e->has_raw_globals = true;
+        lua_add_raw_globals(e->lua);
+        json_add_new(e->lua);
+    }
 }
 
 void script_engine_run(struct script_engine *e, struct script_run *run)

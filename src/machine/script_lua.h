@@ -38,7 +38,7 @@
 #define COUNTED_FIELD "ignore_error_stats_update" /* of an error that was told to the host */
 #define READONLY_TEXT "Attempt to modify a readonly table"
 
-/* What a script has set of cjson, until its end. */
+/* What a script has set of cjson, until its end. cjson.new() is charged its size. */
 struct json_config {
     int sparse_convert, sparse_ratio, sparse_safe;
     int encode_depth, decode_depth, precision;
@@ -46,6 +46,7 @@ struct json_config {
 };
 void json_config_reset(struct json_config *c);
 void json_add_array_marks(lua_State *L); /* between runs */
+void json_add_new(lua_State *L);         /* likewise */
 
 struct script_engine {
     lua_State *lua;
@@ -69,6 +70,7 @@ struct script_engine {
 
     uint64_t spent, spent_max;  /* instructions */
     bool has_array_marks;       /* from FEATURE_LEVEL_JSON_ARRAYS on */
+    bool has_raw_globals;       /* from FEATURE_LEVEL_RAW_GLOBALS on */
     bool prices_numbers;        /* from FEATURE_LEVEL_NUMBERS_PRICED on */
     uint64_t check_at;          /* when spent gets there: memory and host */
     size_t memory_max, block_max;
@@ -138,6 +140,8 @@ void lua_raise_end(lua_State *L);
 void lua_freeze(lua_State *L);
 /* What scripts see as globals: those of a library that is being loaded, or of all that runs. */
 void lua_show_globals(lua_State *L, bool of_load);
+/* Between runs: rawget() sees what frozen tables show, and getmetatable('') has __index. */
+void lua_add_raw_globals(lua_State *L);
 /* The stock function that is the upvalue, in the place of ours: its errors tell the same line. */
 static inline int lua_call_stock(lua_State *L)
 {

@@ -233,6 +233,17 @@ static int base_next(lua_State *L)
     return 2;
 }
 
+static int base_rawget(lua_State *L)
+{
+    luaL_checktype(L, 1, LUA_TTABLE);
+    luaL_checkany(L, 2);
+    lua_settop(L, 2);
+    const int table = push_shown(L) ? 3 : 1;
+    lua_pushvalue(L, 2);
+    lua_rawget(L, table);
+    return 1;
+}
+
 static int base_pairs(lua_State *L)
 {
     luaL_checktype(L, 1, LUA_TTABLE);
@@ -647,4 +658,19 @@ void lua_open_base(lua_State *L)
     freeze_globals(L);
     lua_pushnil(L);
     lua_setfield(L, LUA_REGISTRYINDEX, "_LOADED");
+}
+
+void lua_add_raw_globals(lua_State *L)
+{
+    lua_getfield(L, LUA_REGISTRYINDEX, "globals");
+    lua_pushcfunction(L, base_rawget);
+    lua_setfield(L, -2, "rawget");
+    lua_pushliteral(L, "");
+    lua_getmetatable(L, -1);
+    lua_createtable(L, 0, 1);
+    lua_getglobal(L, "string");
+    lua_setfield(L, -2, "__index");
+    lua_freeze(L);
+    lua_setfield(L, -2, "__metatable");
+    lua_pop(L, 3);
 }

@@ -11,6 +11,7 @@
 
 #define DEPTH_MAX 1000 /* by default; Lua's own stack, and with it C's, bears some times more */
 #define NUMBER_TEXT_MAX 64
+#define NEW_PRICE 200 /* instructions of cjson.new() */
 #define ARRAY_MARK "__is_cjson_array" /* in a metatable, as in Redis 8.8: even if it is empty */
 
 enum invalid_numbers { INVALID_OFF, INVALID_ON, INVALID_NULL };
@@ -23,9 +24,11 @@ void json_config_reset(struct json_config *c)
                               .keep_buffer = true};
 }
 
+/* Functions of cjson.new() have theirs as an upvalue. */
 static struct json_config *config_of(lua_State *L)
 {
-    return &engine_of(L)->json;
+    struct json_config *own = lua_touserdata(L, lua_upvalueindex(1));
+    return own != NULL ? own : &engine_of(L)->json;
 }
 
 /* --- encode ----------------------------------------------------------------------------------- */
@@ -565,11 +568,41 @@ static int decode_array_with_array_mt(lua_State *L)
     return set_choice(L, 1, &config_of(L)->marks_arrays, false);
 }
 
-void json_add_array_marks(lua_State *L)
+/* With a table on top of a configuration. */
+static void set_with_config(lua_State *L, const char *name, lua_CFunction function)
+{
+    lua_pushvalue(L, -2);
+    lua_pushcclosure(L, function, 1);
+    lua_setfield(L, -2, name);
+}
+
+static int json_new(lua_State *L)
+{
+    lua_charge(L, NEW_PRICE);
+    json_config_reset(lua_newuserdata(L, sizeof(struct json_config)));
+    lua_open_json(L);
+    for (const luaL_Reg *f = json_functions; f->name != NULL; f++)
+        set_with_config(L, f->name, f->func);
+    set_with_config(L, "decode_array_with_array_mt", decode_array_with_array_mt);
+    set_with_config(L, "new", json_new);
+    return 1;
+}
+
+static void add_function(lua_State *L, const char *name, lua_CFunction function)
 {
     lua_getglobal(L, "cjson");
     luaL_getmetafield(L, -1, "__index"); /* what the frozen table shows */
-    lua_pushcfunction(L, decode_array_with_array_mt);
-    lua_setfield(L, -2, "decode_array_with_array_mt");
+    lua_pushcfunction(L, function);
+    lua_setfield(L, -2, name);
     lua_pop(L, 2);
+}
+
+void json_add_array_marks(lua_State *L)
+{
+    add_function(L, "decode_array_with_array_mt", decode_array_with_array_mt);
+}
+
+void json_add_new(lua_State *L)
+{
+    add_function(L, "new", json_new);
 }

@@ -939,6 +939,34 @@ static void functions_move_between_restored_libraries_from_level_21_on(void **st
     world_clear(&w);
 }
 
+/* Each is true in Redis 7.0. */
+static void feature_tests_of_scripts_hold_from_level_21_on(void **state)
+{
+    (void)state;
+    static const char *const truths[] = {
+        "return rawget(_G, 'redis') == redis and rawget(_G, 'server') == nil",
+        "return rawget(_G, 'KEYS') == KEYS and rawget(_G, '_G') == _G",
+        "return rawget(redis, 'call') == redis.call and rawget(redis, 'none') == nil",
+        "return rawget(_G, 'os') and not rawget(setmetatable({}, {__index = {1}}), 1) and "
+        "rawget({7}, 1, 'more') == 7 and not pcall(rawget, {}) and not pcall(rawget, 1, 1)",
+        "local m = getmetatable('') return m.__index == string and "
+        "not pcall(function() m.__index = {} end) and not pcall(rawset, m.__index, 'x', 1)",
+        "local a, b = cjson.new(), cjson.new().new() a.encode_number_precision(3) a.own = 1 "
+        "return a.encode({1 / 3}) == '[0.333]' and #b.encode(1 / 3) == 16 and "
+        "#cjson.encode(1 / 3) == 16 and b.decode('[null]')[1] == a.null",
+        "cjson.decode_max_depth(1) return cjson.new().decode('[[1]]')[1][1] == 1",
+    };
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, FEATURE_LEVEL_RAW_GLOBALS - 1);
+    for (size_t i = 0; i < ARRAY_COUNT(truths); i++)
+        assert_string_not_equal(apply_script(&w, truths[i]), ":1\r\n");
+    world_raise_level(&w, FEATURE_LEVEL_RAW_GLOBALS);
+    for (size_t i = 0; i < ARRAY_COUNT(truths); i++)
+        assert_string_equal(apply_script(&w, truths[i]), ":1\r\n");
+    world_clear(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -968,6 +996,7 @@ int main(void)
         cmocka_unit_test(json_keeps_empty_arrays_from_level_18_on),
         cmocka_unit_test(acl_check_cmd_knows_the_database_from_level_18_on),
         cmocka_unit_test(functions_move_between_restored_libraries_from_level_21_on),
+        cmocka_unit_test(feature_tests_of_scripts_hold_from_level_21_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -266,6 +266,29 @@ static void earlier_runs_do_not_move_the_collections_of_a_script(void **state)
     }
 }
 
+/* The functions of a level are added to a state that has run scripts, or to a new one. */
+static void a_node_that_saw_the_level_rise_counts_as_one_that_starts(void **state)
+{
+    (void)state;
+    const char *script = "local json, new = cjson.new(), getmetatable('').__index.rep('w', 9) "
+                         "local kept = {rawget(_G, 'redis'), json.decode('[1]')} " PROBE;
+    struct world w;
+    struct buf first = {0};
+    world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, FEATURE_LEVEL_JSON_ARRAYS - 1);
+    set_setting(&w, "script-memory-max 1048576");
+    for (uint32_t level = FEATURE_LEVEL_JSON_ARRAYS; level <= FEATURE_LEVEL_MAX; level++) {
+        eval(&w, script);
+        world_raise_level(&w, level);
+    }
+    buf_append_string(&first, eval(&w, script));
+    assert_int_equal(*buf_data(&first), '$');
+    restart(&w);
+    assert_true(bytes_equal(bytes_from_string(eval(&w, script)), buf_bytes(&first)));
+    buf_clear(&first);
+    world_clear(&w);
+}
+
 /* Lua's table of strings grows beyond what one allocation of a script may take. */
 static void strings_of_earlier_runs_take_no_memory_from_a_script(void **state)
 {
@@ -383,6 +406,7 @@ int main(void)
         TEST(a_kept_library_is_counted_as_one_that_runs),
         TEST(a_top_level_runs_once_for_many_calls),
         TEST(earlier_runs_do_not_move_the_collections_of_a_script),
+        cmocka_unit_test(a_node_that_saw_the_level_rise_counts_as_one_that_starts),
         TEST(strings_of_earlier_runs_take_no_memory_from_a_script),
         TEST(inserting_far_below_the_first_index_is_paid_for),
         TEST(sources_that_are_only_checked_leave_no_garbage),
