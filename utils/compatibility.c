@@ -204,8 +204,8 @@ static void check_groups(void)
 /* What concerns more than one command. */
 static const char differences[] =
     "| area | difference |\n|---|---|\n"
-    "| version | `redis_version` of `INFO` and `HELLO` is 8.8.0; below feature level 7, and in "
-    "scripts, 7.0.15. |\n"
+    "| version | `redis_version` of `INFO` and `HELLO` is 8.8.0; below feature level 7, 7.0.15. "
+    "`redis.REDIS_VERSION` of scripts is always 7.0.15. |\n"
     "| `newer-replies no` (default) | Where Redis 7.0 and later versions answer differently, the "
     "answer is that of 7.0. |\n"
     "| `newer-replies yes` | `XINFO` has the later fields. A consumer that gets nothing is created "
