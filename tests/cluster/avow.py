@@ -420,6 +420,13 @@ class Cluster:
 
     # --- life ------------------------------------------------------------------------------------
 
+    def mix_in_old_build(self):
+        """Before form(): with AVOW_OLD_SERVER the last node is that build, and the first keeps to AVOW_OLD_LEVEL, so that it may join."""
+        if "AVOW_OLD_SERVER" in os.environ:
+            self.nodes[-1].server = os.environ["AVOW_OLD_SERVER"]
+            if "AVOW_OLD_LEVEL" in os.environ:
+                self.nodes[0].options = ["--feature-level", os.environ["AVOW_OLD_LEVEL"]]
+
     def form(self):
         for node in self.nodes:
             node.start()

@@ -1,7 +1,6 @@
 """flushed_tests.py -- large values whose rows lie in files, in windows and in memory, each node's in another way."""
 import functools
 import operator
-import os
 import random
 import shutil
 
@@ -36,7 +35,7 @@ def walks_ranks_and_joins_answer_as_redis():
     chance = random.Random(1)
     with Source("redis-server") as redis, Cluster(3, namespaces=False) as cluster:
         cluster.nodes[1].options = ["--cache-size", "512kb"]
-        cluster.nodes[2].server = os.environ.get("AVOW_OLD_SERVER", cluster.nodes[2].server)
+        cluster.mix_in_old_build()
         cluster.form()
         texts = [text for n in range(ELEMENTS) for text in additions(chance, n)]
         for step in range(12):
@@ -64,6 +63,7 @@ def a_script_pays_the_same_wherever_the_rows_are():
     chance = random.Random(1)
     with Cluster(3, namespaces=False) as cluster:
         cluster.nodes[1].options = ["--cache-size", "512kb"]
+        cluster.mix_in_old_build()
         cluster.form()
         client = Client(cluster.nodes[0].address, patience(60))
         pipeline(client, [text.split() for n in range(ELEMENTS) for text in additions(chance, n)])

@@ -1,5 +1,4 @@
 """queue_tests.py -- the ends of large objects, whose rows come from windows, readers or files (src/kv/kv_windows.h)."""
-import os
 import random
 import shutil
 
@@ -35,7 +34,7 @@ def queues_and_rankings_answer_as_redis_through_flushes_and_kills() -> None:
     chance, last = random.Random(1), ELEMENTS
     with Source("redis-server") as redis, Cluster(3, namespaces=False) as cluster:
         cluster.nodes[1].options = ["--cache-size", "1mb"]
-        cluster.nodes[2].server = os.environ.get("AVOW_OLD_SERVER", cluster.nodes[2].server)
+        cluster.mix_in_old_build()
         cluster.form()
         texts = [text for n in range(1, last + 1) for text in additions(n, n)] + ["XGROUP CREATE x g 0"]
         for step in range(24):
