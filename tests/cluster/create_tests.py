@@ -111,6 +111,21 @@ def a_cluster_is_made_by_an_ordinary_user() -> None:
         one_command_makes_a_cluster("nobody")
 
 
+def any_member_is_asked_about_the_others() -> None:
+    """A follower, as after a failover, and about a node that is dead."""
+    hosts = ["127.0.0.1:%d" % port for port in free_ports(4)]
+    with Installed(None) as installed:
+        installed.must("create", *hosts[:3])
+        follower, dead = [line.split()[2] for line in installed.must("status").splitlines() if "follower" in line]
+        lines = installed.must("status", "--node", follower).splitlines()
+        assert sorted(line.split()[3] for line in lines) == ["follower", "follower", "leader"], lines
+        with open("%s/node-%s/avow.pid" % (installed.nodes, dead.split(":")[1])) as f:
+            os.kill(int(f.read()), signal.SIGKILL)
+        installed.must("replace", dead, hosts[3], "--node", follower)
+        check_serves(hosts[3])
+        assert "says" not in installed.must("add", hosts[3], "--node", follower)  # nothing is left to do
+
+
 def a_port_that_another_program_has_is_left_to_it() -> None:
     port, = free_ports(1)
     with socket.create_server(("127.0.0.1", port)), Installed(None) as installed:
@@ -124,4 +139,4 @@ def a_port_that_another_program_has_is_left_to_it() -> None:
 
 
 TESTS = [a_cluster_is_made_by_one_command, a_cluster_is_made_by_an_ordinary_user,
-         a_port_that_another_program_has_is_left_to_it]
+         any_member_is_asked_about_the_others, a_port_that_another_program_has_is_left_to_it]
