@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
+#include "admin/json.h"
 #include "base/encode.h"
 #include "base/histogram.h"
 #include "base/sha1.h"
@@ -432,11 +433,42 @@ static void info_commandstats(struct server *s, struct buf *to)
     }
 }
 
+size_t info_errors(const struct server *s, void (*clean)(char *code), struct error_count *rows)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < s->stats.error_code_count; i++) {
+        struct error_count row = s->stats.errors[i];
+        clean(row.code);
+        size_t same = 0;
+        while (same < count && strcmp(rows[same].code, row.code) != 0)
+            same++;
+        if (same == count)
+            rows[count++] = row;
+        else
+            rows[same].count += row.count;
+    }
+    return count;
+}
+
+/* Clients decode all of INFO as UTF-8, and a long code is cut anywhere. '_' is as in Redis. */
+static void clean_field_name(char *code)
+{
+    for (size_t left = strlen(code), size; left > 0; code += size, left -= size) {
+        size = utf8_sequence_at((const uint8_t *)code, left);
+        if (size == 0)
+            *code = '?';
+        else if (strchr("#:\r\n", *code) != NULL)
+            *code = '_';
+        size = MAX(size, 1);
+    }
+}
+
 static void info_errorstats(struct server *s, struct buf *to)
 {
-    for (size_t i = 0; i < s->stats.error_code_count; i++)
-        buf_printf(to, "errorstat_%s:count=%llu\r\n", s->stats.errors[i].code,
-                   U(s->stats.errors[i].count));
+    struct error_count rows[ERROR_CODES_MAX];
+    const size_t count = info_errors(s, clean_field_name, rows);
+    for (size_t i = 0; i < count; i++)
+        buf_printf(to, "errorstat_%s:count=%llu\r\n", rows[i].code, U(rows[i].count));
 }
 
 /* The share of calls that INFO tells of: the words of latency-tracking-info-percentiles. */

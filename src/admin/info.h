@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 
+struct error_count;
 struct raft_peer_status;
 struct server;
 
@@ -21,5 +22,9 @@ void info_raft(struct server *s, struct buf *to);
 /* "leader", "follower", ...; what the leader knows of another member, NULL: nothing. */
 const char *info_role(const struct server *s);
 const struct raft_peer_status *info_peer(const struct server *s, uint64_t node);
+
+/* The counts of errors, each code as clean() rewrites it in place: scripts make up codes of any
+ * bytes. Codes that become equal are one row. rows: room for ERROR_CODES_MAX. Returns how many. */
+size_t info_errors(const struct server *s, void (*clean)(char *code), struct error_count *rows);
 
 #endif

@@ -15,8 +15,7 @@ static struct json_object *need(struct json_object *o)
 
 /* --- out -------------------------------------------------------------------------------------- */
 
-/* The size of the UTF-8 sequence at data, by RFC 3629; 0: none is. */
-static size_t sequence_at(const uint8_t *data, size_t left)
+size_t utf8_sequence_at(const uint8_t *data, size_t left)
 {
     const uint8_t first = *data;
     if (first < 0x80)
@@ -38,7 +37,7 @@ static bool is_text(struct bytes b)
 {
     const uint8_t *data = bytes_data(b);
     for (size_t i = 0; i < b.size;) {
-        const size_t size = sequence_at(data + i, b.size - i);
+        const size_t size = utf8_sequence_at(data + i, b.size - i);
         if (size == 0)
             return false;
         i += size;

@@ -6,6 +6,8 @@
 #include <json-c/json.h>
 #include "base/buf.h"
 
+/* The size of the UTF-8 sequence at data, by RFC 3629; 0: none is, or NUL. */
+size_t utf8_sequence_at(const uint8_t *data, size_t left);
 /* Bytes as text, if they are UTF-8 without NUL; else {"base64": "..."}. */
 struct json_object *json_bytes(struct bytes b);
 /* Text of ours. */

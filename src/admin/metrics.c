@@ -207,13 +207,19 @@ static void metrics_commands(struct server *s, struct buf *to)
                        U(commands_info_at(s->commands, i)->failed));
 }
 
-/* Codes are the first words of error replies, some of a script's own making. */
+static void clean_label(char *text)
+{
+    for (; *text != '\0'; text++)
+        if (*text < ' ' || *text > '~')
+            *text = '?';
+}
+
 static void label_value(struct buf *to, const char *text)
 {
     for (; *text != '\0'; text++) {
         if (*text == '"' || *text == '\\')
             buf_append_u8(to, '\\');
-        buf_append_u8(to, *text >= ' ' && *text <= '~' ? (uint8_t)*text : '?');
+        buf_append_u8(to, (uint8_t)*text);
     }
 }
 
@@ -221,10 +227,12 @@ static void metrics_errors(struct server *s, struct buf *to)
 {
     counter(to, "avow_error_replies_total", s->stats.error_replies, "Error replies to clients.");
     family(to, "avow_errors_total", "counter", "Error replies by their first word.");
-    for (size_t i = 0; i < s->stats.error_code_count; i++) {
+    struct error_count rows[ERROR_CODES_MAX];
+    const size_t count = info_errors(s, clean_label, rows);
+    for (size_t i = 0; i < count; i++) {
         buf_append_string(to, "avow_errors_total{code=\"");
-        label_value(to, s->stats.errors[i].code);
-        buf_printf(to, "\"} %llu\n", U(s->stats.errors[i].count));
+        label_value(to, rows[i].code);
+        buf_printf(to, "\"} %llu\n", U(rows[i].count));
     }
 }
 

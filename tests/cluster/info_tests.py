@@ -3,6 +3,7 @@ import time
 
 from avow import Client, Cluster
 from config_tests import refused
+from http_tests import HttpCluster, samples
 from snapshot_tests import wait_for
 
 # INFO everything of Redis 7.0.15, but for statistics by command, error and database.
@@ -129,6 +130,21 @@ def slots_and_times_to_live_are_counted_across_a_kill() -> None:
         assert len(set(client.call("EVAL", script, 0))) > 150
 
 
+def codes_of_errors_that_scripts_make_up_break_no_reader() -> None:
+    with HttpCluster(1) as cluster:
+        node = cluster.nodes[0]
+        node.call("CONFIG", "RESETSTAT")
+        # The first two are cut in the middle of a letter.
+        for code in ("\u0436" * 12, "\u0436" * 11 + "\u00e4", "\u00c4", "\u00d6", "a:b", "a#b"):
+            refused(node, "EVAL", "return {err = ARGV[1]}", 0, (code + " text").encode())
+        lines = node.call("INFO", "errorstats").decode().split()[2:]
+        assert lines == ["errorstat_%s?:count=2" % ("\u0436" * 11), "errorstat_\u00c4:count=1", "errorstat_\u00d6:count=1",
+                         "errorstat_a_b:count=2"], lines
+        metrics = samples(node)
+        assert [metrics['avow_errors_total{code="%s"}' % code] for code in ("?" * 23, "??", "a:b")] == [2, 2, 1]
+
+
 TESTS = [slots_and_times_to_live_are_counted_across_a_kill,
+         codes_of_errors_that_scripts_make_up_break_no_reader,
          one_setting_chooses_between_the_answers_of_redis_7_0_and_later_ones,
          info_has_the_fields_of_redis_and_says_the_same_server_on_every_node]
