@@ -3,6 +3,7 @@
 #endif
 #include "admin/info.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -86,6 +87,18 @@ static void human(struct buf *to, const char *name, uint64_t bytes)
 
 /* --- sections --------------------------------------------------------------------------------- */
 
+/* Once an upgrade has replaced the file, the kernel adds a word to its name. */
+static void info_executable(struct buf *to)
+{
+    const struct bytes gone = BYTES(" (deleted)");
+    char path[PATH_MAX];
+    const ssize_t size = readlink("/proc/self/exe", path, sizeof(path));
+    struct bytes name = size > 0 ? bytes_of(path, (size_t)size) : BYTES("avow-server");
+    if (name.size > gone.size && bytes_equal(bytes_from(name, name.size - gone.size), gone))
+        name.size -= gone.size;
+    field(to, "executable", name);
+}
+
 static void info_server(struct server *s, struct buf *to)
 {
     struct utsname name;
@@ -105,7 +118,7 @@ static void info_server(struct server *s, struct buf *to)
     text(to, "atomicvar_api", "c11-builtin");
     text(to, "gcc_version", __VERSION__);
     number(to, "process_id", (uint64_t)getpid());
-    text(to, "process_supervised", "no");
+    text(to, "process_supervised", s->service.socket >= 0 ? "systemd" : "no");
     server_shared_id(s, run_id);
     text(to, "run_id", run_id);
     text(to, "node_run_id", s->run_id);
@@ -116,7 +129,7 @@ static void info_server(struct server *s, struct buf *to)
     number(to, "hz", 10);
     number(to, "configured_hz", 10);
     number(to, "lru_clock", s->now_ms / 1000 & 0xffffff);
-    text(to, "executable", "avow-server");
+    info_executable(to);
     text(to, "config_file", s->config.file == NULL ? "" : s->config.file);
     number(to, "io_threads_active", s->io_load.is_high);
     text(to, "availability_zone", s->config.availability_zone);
@@ -285,6 +298,12 @@ static void info_time_taken(const struct stats *stats, struct buf *to)
     ratio(to, "slowlog_commands_time_ms_sum", stats->slow_us, 1000);
 }
 
+static uint64_t successes(struct server *s, struct bytes command)
+{
+    const struct command_info *info = commands_info_of(s->commands, command_by_name(command));
+    return info->calls - MIN(info->calls, info->failed);
+}
+
 static void info_stats(struct server *s, struct buf *to)
 {
     const struct stats *stats = &s->stats;
@@ -307,7 +326,8 @@ static void info_stats(struct server *s, struct buf *to)
     number(to, "acl_access_denied_db", stats->denied[ACL_NO_DATABASE]);
     number(to, "acl_access_denied_tls_cert", stats->denied[ACL_NO_CERTIFICATE]);
     number(to, "expired_keys", stats->expired_keys);
-    as_idle(to, "sync_full:0\r\nsync_partial_ok:0\r\nsync_partial_err:0\r\n"
+    number(to, "sync_full", successes(s, BYTES("sync")) + successes(s, BYTES("psync")));
+    as_idle(to, "sync_partial_ok:0\r\nsync_partial_err:0\r\n"
                 "expired_stale_perc:0.00\r\n"
                 "expired_time_cap_reached_count:0\r\nexpire_cycle_cpu_milliseconds:0\r\n"
                 "total_eviction_exceeded_time:0\r\ncurrent_eviction_exceeded_time:0\r\n");
@@ -400,15 +420,15 @@ static void cpu(struct buf *to, const char *name, const struct timeval *time)
 
 static void info_cpu(struct server *s, struct buf *to)
 {
-    struct rusage self;
+    struct rusage self, children;
     struct rusage *thread = &s->run.main_usage;
-    if (getrusage(RUSAGE_SELF, &self) != 0 ||
+    if (getrusage(RUSAGE_SELF, &self) != 0 || getrusage(RUSAGE_CHILDREN, &children) != 0 ||
         (!s->run.is_stood_in && getrusage(RUSAGE_THREAD, thread) != 0))
         return;
     cpu(to, "used_cpu_sys", &self.ru_stime);
     cpu(to, "used_cpu_user", &self.ru_utime);
-    text(to, "used_cpu_sys_children", "0.000000");
-    text(to, "used_cpu_user_children", "0.000000");
+    cpu(to, "used_cpu_sys_children", &children.ru_stime);
+    cpu(to, "used_cpu_user_children", &children.ru_utime);
     cpu(to, "used_cpu_sys_main_thread", &thread->ru_stime);
     cpu(to, "used_cpu_user_main_thread", &thread->ru_utime);
 }

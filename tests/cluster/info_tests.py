@@ -1,7 +1,9 @@
 """info_tests.py -- what clients, exporters and balancers read from INFO and ROLE of Redis."""
+import os
+import socket
 import time
 
-from avow import Client, Cluster
+from avow import SERVER, Client, Cluster
 from config_tests import refused
 from http_tests import HttpCluster, samples
 from snapshot_tests import wait_for
@@ -144,7 +146,34 @@ def codes_of_errors_that_scripts_make_up_break_no_reader() -> None:
         assert [metrics['avow_errors_total{code="%s"}' % code] for code in ("?" * 23, "??", "a:b")] == [2, 2, 1]
 
 
+def info_tells_of_the_process_and_of_full_copies() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        cluster.form()
+        info = node.info("server")
+        assert info["process_supervised"] == "no" and os.path.isabs(info["executable"]), info
+        assert os.path.samefile(info["executable"], SERVER)
+        for count, words in enumerate((["SYNC"], ["PSYNC", "?", "-1"]), 1):
+            with socket.create_connection(node.address, 20) as replica:
+                replica.sendall(" ".join(words).encode() + b"\r\n")
+                assert any(line.startswith(b"$") for line in replica.makefile("rb"))
+            assert node.info("stats")["sync_full"] == str(count)
+        node.call("CONFIG", "RESETSTAT")
+        assert node.info("stats")["sync_full"] == "0"
+
+        def children_s() -> float:
+            return sum(float(value) for name, value in node.info("cpu").items() if name.endswith("_children"))
+
+        with socket.create_server(("127.0.0.1", 0)) as source:
+            source.settimeout(20)
+            node.call("REPLICAOF", *source.getsockname())
+            with source.accept()[0]:
+                node.call("REPLICAOF", "NO", "ONE")
+                wait_for("the time of the process that followed is not told", lambda: children_s() > 0)
+
+
 TESTS = [slots_and_times_to_live_are_counted_across_a_kill,
          codes_of_errors_that_scripts_make_up_break_no_reader,
+         info_tells_of_the_process_and_of_full_copies,
          one_setting_chooses_between_the_answers_of_redis_7_0_and_later_ones,
          info_has_the_fields_of_redis_and_says_the_same_server_on_every_node]

@@ -43,6 +43,7 @@ def the_service_manager_is_told_how_far_a_node_is():
         cluster.nodes[0].start()
         assert managers[0].wait("READY=1")[-2] == "STATUS=serving"
         cluster.wait_writable(nodes=cluster.nodes[:1])
+        assert cluster.nodes[0].info("server")["process_supervised"] == "systemd"
         for node, manager in zip(cluster.nodes[1:], managers[1:]):
             began = time.monotonic()
             node.start()
