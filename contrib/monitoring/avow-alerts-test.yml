@@ -12,8 +12,6 @@ tests:
       - {series: 'avow_raft_role{job="avow",instance="a",role="leader"}', values: "1x100"}
       - {series: 'avow_raft_role{job="avow",instance="b",role="leader"}', values: "0x100"}
       - {series: 'avow_raft_voters{job="avow",instance="a"}', values: "3x100"}
-      - {series: 'avow_backup_age_seconds{job="avow",instance="a"}', values: "0x100"}
-      - {series: 'avow_backup_age_seconds{job="avow",instance="b"}', values: "3600x100"}
       - {series: 'avow_max_memory_bytes{job="avow",instance="a"}', values: "0x100"}
       - {series: 'avow_dataset_bytes{job="avow",instance="a"}', values: "100x100"}
       - {series: 'avow_disk_free_bytes{job="avow",instance="a"}', values: "5000x100"}
@@ -44,7 +42,6 @@ tests:
       - {series: 'avow_dataset_bytes{job="avow",instance="a"}', values: "95x100"}
       - {series: 'avow_disk_space_level{job="avow",instance="a"}', values: "1x100"}
       - {series: 'avow_raft_is_ready{job="avow",instance="a"}', values: "0x100"}
-      - {series: 'avow_backup_age_seconds{job="avow",instance="a"}', values: "200000x100"}
       - {series: 'avow_raft_is_behind{job="avow",instance="b"}', values: "1x100"}
       - {series: 'avow_scrub_failed{job="avow",instance="a"}', values: "0x100"}
       - {series: 'avow_scrub_failed{job="avow",instance="b"}', values: "1x100"}
@@ -107,12 +104,6 @@ tests:
             exp_annotations:
               summary: a answers -LOADING
               description: It waits for a majority, for a snapshot, or to be introduced by RAFT ADD.
-      - eval_time: 5m
-        alertname: AvowBackupIsOld
-        exp_alerts:
-          - exp_labels: {job: avow, severity: warning}
-            exp_annotations:
-              summary: The newest backup is older than two days
   # All run, but one does not reach another.
   - interval: 5s
     input_series:

@@ -111,11 +111,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its archive"
           description: The log is held for a while, then the archive gets a gap. Afterwards make a backup.
-      - alert: AvowBackupIsOld
-        expr: min by (job) (avow_backup_age_seconds{job="avow"} > 0) > 2 * 86400
-        labels: {severity: warning}
-        annotations:
-          summary: The newest backup is older than two days
       - alert: AvowMemoryIsFull
         expr: avow_dataset_bytes{job="avow"} > 0.9 * (avow_max_memory_bytes{job="avow"} > 0)
         for: 1m
@@ -141,3 +136,14 @@ groups:
         annotations:
           summary: "New certificate files of {{ $labels.instance }} cannot be used"
           description: Those before are still in use. RAFT DOCTOR there tells what is wrong.
+  # A node counts backups since its start; Prometheus remembers the earlier ones. Weeks of samples are read, so seldom.
+  - name: avow-backups
+    interval: 2m
+    rules:
+      - alert: AvowBackupIsOld
+        expr: >
+          max by (job) (max_over_time(avow_backups_total{job="avow"}[30d] offset 2d)) > 0
+          unless sum by (job) (increase(avow_backups_total{job="avow"}[2d])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The newest backup is older than two days
