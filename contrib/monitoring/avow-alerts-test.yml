@@ -89,7 +89,7 @@ tests:
           - exp_labels: {job: avow, instance: a, severity: warning}
             exp_annotations:
               summary: Keys and values take more than nine tenths of maxmemory
-              description: Beyond it what grows is refused (-OOM); nothing is ever evicted.
+              description: Beyond it what grows is refused (-OOM), since maxmemory-policy finds too little to evict.
       - eval_time: 5m
         alertname: AvowDiskFull
         exp_alerts:
@@ -104,6 +104,22 @@ tests:
             exp_annotations:
               summary: a answers -LOADING
               description: It waits for a majority, for a snapshot, or to be introduced by RAFT ADD.
+  # A full cache; from the fifth minute on it refuses writes.
+  - interval: 1m
+    input_series:
+      - {series: 'avow_max_memory_bytes{job="avow",instance="a"}', values: "100x10"}
+      - {series: 'avow_dataset_bytes{job="avow",instance="a"}', values: "100x10"}
+      - {series: 'avow_evictable_keys{job="avow",instance="a"}', values: "1x10"}
+      - {series: 'avow_errors_total{job="avow",instance="a",code="OOM"}', values: "_x5 1+9x5"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: AvowMemoryIsFull}
+      - eval_time: 9m
+        alertname: AvowMemoryIsFull
+        exp_alerts:
+          - exp_labels: {job: avow, instance: a, severity: warning}
+            exp_annotations:
+              summary: Keys and values take more than nine tenths of maxmemory
+              description: Beyond it what grows is refused (-OOM), since maxmemory-policy finds too little to evict.
   # All run, but one does not reach another.
   - interval: 5s
     input_series:

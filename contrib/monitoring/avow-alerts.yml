@@ -111,13 +111,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its archive"
           description: The log is held for a while, then the archive gets a gap. Afterwards make a backup.
+      # A cache is meant to be full, as long as it has keys to evict and refuses nothing.
       - alert: AvowMemoryIsFull
-        expr: avow_dataset_bytes{job="avow"} > 0.9 * (avow_max_memory_bytes{job="avow"} > 0)
+        expr: >
+          avow_dataset_bytes{job="avow"} > 0.9 * (avow_max_memory_bytes{job="avow"} > 0)
+          unless (avow_evictable_keys{job="avow"} > 0
+                  unless ignoring (code) increase(avow_errors_total{job="avow",code="OOM"}[5m]) > 0)
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: Keys and values take more than nine tenths of maxmemory
-          description: Beyond it what grows is refused (-OOM); nothing is ever evicted.
+          description: Beyond it what grows is refused (-OOM), since maxmemory-policy finds too little to evict.
       - alert: AvowClientsRefused
         expr: increase(avow_connections_rejected_total{job="avow"}[5m]) > 0
         labels: {severity: warning}

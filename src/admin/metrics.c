@@ -236,6 +236,16 @@ static void metrics_errors(struct server *s, struct buf *to)
     }
 }
 
+static uint64_t evictable_keys(struct server *s)
+{
+    const uint64_t policy = s->settings->maxmemory_policy;
+    struct database_figures db;
+    uint64_t count = 0;
+    for (uint32_t i = 0; policy != POLICY_NOEVICTION && server_database(s, i, &db); i++)
+        count += policy <= POLICY_VOLATILE_TTL ? db.expires : db.keys;
+    return count;
+}
+
 static void metrics_keys(struct server *s, struct buf *to)
 {
     struct database_figures db;
@@ -255,6 +265,7 @@ static void metrics_keys(struct server *s, struct buf *to)
     counter(to, "avow_expired_keys_total", s->stats.expired_keys, "Keys whose time was over.");
     counter(to, "avow_evicted_keys_total", s->stats.evicted_keys,
             "Keys deleted to stay within maxmemory.");
+    gauge(to, "avow_evictable_keys", evictable_keys(s), "Keys that maxmemory-policy may evict.");
     gauge(to, "avow_changes_since_flush", s->changes.all - s->changes.saved,
           "Changes that are in the log and not yet in a flush of the state.");
 }
