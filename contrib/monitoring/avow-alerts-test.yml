@@ -12,6 +12,8 @@ tests:
       - {series: 'avow_raft_role{job="avow",instance="a",role="leader"}', values: "1x100"}
       - {series: 'avow_raft_role{job="avow",instance="b",role="leader"}', values: "0x100"}
       - {series: 'avow_raft_voters{job="avow",instance="a"}', values: "3x100"}
+      - {series: 'avow_raft_role{job="avow",instance="b",role="follower"}', values: "1x100"}
+      - {series: 'avow_raft_role{job="avow",instance="c",role="follower"}', values: "1x100"}
       - {series: 'avow_max_memory_bytes{job="avow",instance="a"}', values: "0x100"}
       - {series: 'avow_dataset_bytes{job="avow",instance="a"}', values: "100x100"}
       - {series: 'avow_disk_free_bytes{job="avow",instance="a"}', values: "5000x100"}
@@ -37,6 +39,9 @@ tests:
       - {series: 'avow_raft_role{job="avow",instance="a",role="leader"}', values: "0x100"}
       - {series: 'avow_raft_role{job="avow",instance="b",role="leader"}', values: "0x100"}
       - {series: 'avow_raft_voters{job="avow",instance="a"}', values: "3x100"}
+      - {series: 'avow_raft_role{job="avow",instance="a",role="pre-candidate"}', values: "1x100"}
+      - {series: 'avow_raft_role{job="avow",instance="b",role="follower"}', values: "1x100"}
+      - {series: 'avow_raft_node_id{job="avow",instance="b"}', values: "2x100"}
       - {series: 'avow_raft_peer_connected{job="avow",instance="a",peer="3"}', values: "0x100"}
       - {series: 'avow_max_memory_bytes{job="avow",instance="a"}', values: "100x100"}
       - {series: 'avow_dataset_bytes{job="avow",instance="a"}', values: "95x100"}
@@ -129,6 +134,8 @@ tests:
       - {series: 'avow_raft_role{job="avow",instance="a",role="leader"}', values: "1x100"}
       - {series: 'avow_raft_role{job="avow",instance="b",role="leader"}', values: "0x100"}
       - {series: 'avow_raft_voters{job="avow",instance="a"}', values: "3x100"}
+      - {series: 'avow_raft_node_id{job="avow",instance="b"}', values: "2x100"}
+      - {series: 'avow_raft_node_id{job="avow",instance="c"}', values: "3x100"}
       - {series: 'avow_raft_peer_connected{job="avow",instance="a",peer="2"}', values: "0x100"}
       - {series: 'avow_raft_peer_connected{job="avow",instance="a",peer="3"}', values: "1x100"}
     alert_rule_test:
@@ -137,7 +144,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: avow, instance: a, peer: "2", severity: warning}
             exp_annotations:
-              summary: a does not reach node 2, though all nodes run
+              summary: a does not reach node 2, though that runs
               description: Look at the network between them, at the peer ports, and at announce-host.
   # A certificate has a week left.
   - interval: 1m

@@ -26,7 +26,8 @@ groups:
           description: Nothing is acknowledged. A majority of the voters must run and reach each other.
       - alert: AvowNoNodeToLose
         expr: >
-          sum by (job) (up{job="avow"}) <= floor(max by (job) (avow_raft_voters{job="avow"}) / 2) + 1
+          sum by (job) (avow_raft_role{job="avow",role=~"leader|follower|candidate|pre-candidate"})
+          <= floor(max by (job) (avow_raft_voters{job="avow"}) / 2) + 1
           and max by (job) (avow_raft_voters{job="avow"}) > 2
         for: 2m
         labels: {severity: critical}
@@ -62,11 +63,11 @@ groups:
       - alert: AvowPeerUnreachable
         expr: >
           avow_raft_peer_connected{job="avow"} == 0
-          and on (job) sum by (job) (up{job="avow"}) >= max by (job) (avow_raft_voters{job="avow"})
+          and on (job, peer) count_values by (job) ("peer", avow_raft_node_id{job="avow"})
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not reach node {{ $labels.peer }}, though all nodes run"
+          summary: "{{ $labels.instance }} does not reach node {{ $labels.peer }}, though that runs"
           description: Look at the network between them, at the peer ports, and at announce-host.
       - alert: AvowPeerLags
         expr: avow_raft_peer_lag_entries{job="avow"} > 50000
@@ -126,7 +127,7 @@ groups:
         expr: increase(avow_connections_rejected_total{job="avow"}[5m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has refused clients: maxclients is reached"
+          summary: "{{ $labels.instance }} has refused clients: by maxclients, or by protected-mode"
       - alert: AvowCertificateExpires
         expr: avow_tls_certificate_expires_seconds{job="avow"} < 14 * 86400
         labels: {severity: warning}
