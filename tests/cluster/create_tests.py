@@ -126,6 +126,16 @@ def any_member_is_asked_about_the_others() -> None:
         assert "says" not in installed.must("add", hosts[3], "--node", follower)  # nothing is left to do
 
 
+def a_node_in_a_relative_directory_starts_from_anywhere() -> None:
+    port, = free_ports(1)
+    with Installed(None) as installed:
+        installed.must("create", "127.0.0.1:%d" % port, directory="my nodes")
+        home = os.path.realpath("%s/my nodes/node-%d" % (installed.home, port))
+        with open(home + "/avow.conf") as f:
+            paths = re.findall(r'"(.*)"', f.read())
+        assert home in paths and all(os.path.isabs(path) for path in paths), paths
+
+
 def a_port_that_another_program_has_is_left_to_it() -> None:
     port, = free_ports(1)
     with socket.create_server(("127.0.0.1", port)), Installed(None) as installed:
@@ -139,4 +149,5 @@ def a_port_that_another_program_has_is_left_to_it() -> None:
 
 
 TESTS = [a_cluster_is_made_by_one_command, a_cluster_is_made_by_an_ordinary_user,
-         any_member_is_asked_about_the_others, a_port_that_another_program_has_is_left_to_it]
+         any_member_is_asked_about_the_others, a_node_in_a_relative_directory_starts_from_anywhere,
+         a_port_that_another_program_has_is_left_to_it]
