@@ -120,6 +120,8 @@ metadata:
   labels: {app: avow}
 spec:
   backoffLimit: 20
+  # A Job cannot be changed: while it is there, `kubectl apply` refuses another image or other AVOW_NODES.
+  ttlSecondsAfterFinished: 60
   template:
     metadata:
       labels: {app: avow, role: join}
