@@ -358,7 +358,8 @@ static void metrics_shard(struct server *s, struct buf *to)
           "Requests that have not been answered yet.");
     counter(to, "avow_flushes_total", status->flushes, "Flushes of the state.");
     counter(to, "avow_rdb_saves_total", s->saving.count, "RDB files written by SAVE and BGSAVE.");
-    gauge(to, "avow_rdb_save_failures", s->saving.failures, "Failed saves since the last good one.");
+    gauge(to, "avow_rdb_save_failures", s->saving.failures,
+          "Failed saves since the last good one.");
     gauge(to, "avow_rdb_save_running", s->saving.is_running, "1: an RDB file is being written.");
     gauge(to, "avow_flush_running", status->flush_running, "1: a flush is under way.");
     gauge(to, "avow_flush_failed", status->flush_failed, "1: the last failed for want of space.");
