@@ -67,6 +67,8 @@ void change_end(struct consensus *c, struct change *change, bool ok, const char 
             .boot = change->from_boot, .id = change->from_id, .ok = ok};
         memcpy(reply.text, text, sizeof(text));
         send_reply(c, change->from, &reply);
+        c->past_answers[c->next_past_answer++ % CHANGES_MAX] =
+            (struct past_answer){change->from, reply};
     }
     const bool has_dialed = change_dials(change->op) && change->step != CHANGE_FORWARDED;
     *change = (struct change){0};
@@ -95,7 +97,7 @@ struct change *change_new(struct consensus *c, enum admin_op op, raft_node node)
     return NULL;
 }
 
-static void forward(struct consensus *c, struct change *change)
+static void send_request(struct consensus *c, struct change *change)
 {
     const raft_node node = change->op == ADMIN_REPLACE ? change->old : change->node;
     const struct wire_admin request = {.boot = c->boot, .id = change->id, .node = node,
@@ -104,6 +106,12 @@ static void forward(struct consensus *c, struct change *change)
     wire_encode_admin(&c->out, &request);
     const struct bytes part = buf_bytes(&c->out);
     peers_send_frame(c, c->leader, CHANNEL_CONTROL, &part, 1);
+    change->told_us = c->now_us;
+}
+
+static void forward(struct consensus *c, struct change *change)
+{
+    send_request(c, change);
     change->step = CHANGE_FORWARDED;
     change->from = c->leader;
     change->deadline_us =
@@ -201,7 +209,7 @@ void admin_mail(struct consensus *c, struct admin *admin)
     change->address.port = admin->port;
 }
 
-/* Whether it is under way: it came twice, since its sender's connection broke meanwhile. */
+/* Whether it is under way: its sender repeats it until it is answered. */
 static bool is_copy(const struct consensus *c, raft_node from, const struct wire_admin *request)
 {
     for (size_t i = 0; i < c->changes_used; i++) {
@@ -213,9 +221,23 @@ static bool is_copy(const struct consensus *c, raft_node from, const struct wire
     return false;
 }
 
+/* false: it has had no answer lately. */
+static bool answer_again(struct consensus *c, raft_node from, const struct wire_admin *request)
+{
+    for (size_t i = 0; i < CHANGES_MAX; i++) {
+        const struct past_answer *past = &c->past_answers[i];
+        if (past->to == from && past->reply.boot == request->boot &&
+            past->reply.id == request->id) {
+            send_reply(c, from, &past->reply);
+            return true;
+        }
+    }
+    return false;
+}
+
 void admin_receive(struct consensus *c, raft_node from, const struct wire_admin *request)
 {
-    if (is_copy(c, from, request))
+    if (is_copy(c, from, request) || answer_again(c, from, request))
         return;
     struct wire_admin_reply reply = {.boot = request->boot, .id = request->id};
     if (is_leader(c) && request->op == ADMIN_HOLDING) {
@@ -409,6 +431,9 @@ void admin_turn(struct consensus *c)
             time_is_over(c, change);
         else if (change->step == CHANGE_START)
             start(c, change);
+        else if (change->step == CHANGE_FORWARDED &&
+                 c->now_us - change->told_us >= CHANGE_REPEAT_US)
+            send_request(c, change);
         else
             membership_go_on(c, change);
     }

@@ -9,7 +9,7 @@
  *   PROMOTE      START -> CATCH_UP -> VOTER -> done
  *   REMOVE       START -> VOTER -> done
  *   TRANSFER     START -> TRANSFER -> done
- *   on a follower: FORWARDED -> the leader's answer
+ *   on a follower: FORWARDED (repeated until it is answered) -> the leader's answer
  *
  * A change lives on the leader that took it; when that leader goes, the answer is that nobody
  * knows, and asking again goes on where it stands. */
@@ -27,6 +27,7 @@
 #define CHANGE_COMMIT_US (30 * SECOND_US)   /* for a CONFIG entry to be committed */
 #define CHANGE_CATCH_UP_US (600 * SECOND_US) /* without anything new at the learner */
 #define CHANGE_FORWARDED_US (86400 * SECOND_US) /* the leader knows how long it takes */
+#define CHANGE_REPEAT_US (3 * SECOND_US) /* only the leader sees its connection to us break */
 
 struct consensus;
 struct wire_admin;

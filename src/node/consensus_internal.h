@@ -97,6 +97,8 @@ struct consensus {
     struct change changes[CHANGES_MAX];
     uint64_t next_change;
     size_t changes_used; /* all behind are free */
+    struct past_answer past_answers[CHANGES_MAX]; /* a ring */
+    size_t next_past_answer;
     struct buf answered; /* struct admin *: given back when there is room */
     bool stopping, stop_transferred;
     uint64_t stop_deadline_us;

@@ -23,6 +23,14 @@
 #define MAIL_ROOM_KEPT 512           /* of the shard's mailbox: for read indexes, status, admin */
 #define LEASE_ROUNDS 64              /* rounds whose time of sending is remembered */
 
+/* --- admin.c ---------------------------------------------------------------------------------- */
+
+/* Of a forwarded request: it may be lost, and the request must not be carried out again. */
+struct past_answer {
+    raft_node to;
+    struct wire_admin_reply reply;
+};
+
 /* --- output.c --------------------------------------------------------------------------------- */
 
 /* A write given to the log writer; what it points to stays until it is durable. */

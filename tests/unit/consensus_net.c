@@ -105,6 +105,7 @@ struct net {
     bool cut[NET_NODES][NET_NODES];
     struct node nodes[NET_NODES];
     net_sends *sends;
+    bool loses_frame;
     net_worked *worked;
     struct truth *truth;
     uint64_t truth_count, truth_capacity, acknowledged, frames;
@@ -189,9 +190,11 @@ static void port_send(void *context, uint64_t to, enum peer_channel channel,
             memcpy(frame->data + at, parts[i].data, parts[i].size);
         at += parts[i].size;
     }
+    n->loses_frame = false;
     show_frame(node, block_bytes(frame));
-    deliver(node, &n->nodes[slot], frame);
-    if (prng_chance(&n->prng, n->faults.twice, 1000))
+    if (!n->loses_frame)
+        deliver(node, &n->nodes[slot], frame);
+    if (!n->loses_frame && prng_chance(&n->prng, n->faults.twice, 1000))
         deliver(node, &n->nodes[slot], frame);
     block_unref(frame);
 }
@@ -727,6 +730,11 @@ uint64_t net_now_us(const struct net *n) { return 1000000 + n->now_us; }
 uint64_t net_frames(const struct net *n) { return n->frames; }
 struct lease *net_lease(struct net *n, int slot) { return &n->nodes[slot].lease; }
 struct consensus *net_consensus(struct net *n, int slot) { return n->nodes[slot].consensus; }
+
+void net_lose_frame(struct net *n)
+{
+    n->loses_frame = true;
+}
 
 void net_set_hooks(struct net *n, net_sends *sends, net_worked *worked)
 {

@@ -91,6 +91,7 @@ struct consensus *net_consensus(struct net *n, int slot); /* to look and reach i
 typedef void net_sends(struct net *n, int slot, const struct wire_frame *f);
 typedef void net_worked(struct net *n, int slot, struct job *job);
 void net_set_hooks(struct net *n, net_sends *sends, net_worked *worked);
+void net_lose_frame(struct net *n); /* in net_sends: the one that is shown */
 uint64_t net_now_us(const struct net *n);
 uint64_t net_frames(const struct net *n);
 

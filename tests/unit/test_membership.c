@@ -457,6 +457,35 @@ static void spares_that_report_first_raise_no_alarm(void **state)
     net_free(n);
 }
 
+static int answers_to_lose;
+
+/* Nothing else is lost, and no connection breaks that the asking node would know of. */
+static void lose_answers(struct net *n, int slot, const struct wire_frame *f)
+{
+    (void)slot;
+    if (f->type == WIRE_ADMIN_REPLY && answers_to_lose > 0) {
+        answers_to_lose--;
+        net_lose_frame(n);
+    }
+}
+
+static void a_forwarded_request_whose_answer_is_lost_gets_it_again(void **state)
+{
+    (void)state;
+    struct net *n = net_new(47);
+    net_form(n, 3);
+    net_start(n, 3, false);
+    net_set_hooks(n, lose_answers, NULL);
+    const uint64_t begun_us = net_now_us(n);
+    answers_to_lose = 2;
+    must(n, 1, &(struct admin){.op = ADMIN_ADD, AT(3)});
+    answers_to_lose = 2;
+    must(n, 1, &(struct admin){.op = ADMIN_REMOVE, .node = 4}); /* a second one would be refused */
+    assert_int_equal(answers_to_lose, 0);
+    assert_true(net_now_us(n) - begun_us < 30 * SECOND);
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -478,6 +507,7 @@ int main(void)
         cmocka_unit_test(a_leader_that_is_wrong_hands_over_first),
         cmocka_unit_test(without_a_majority_of_equal_digests_nobody_is_quarantined),
         cmocka_unit_test(spares_that_report_first_raise_no_alarm),
+        cmocka_unit_test(a_forwarded_request_whose_answer_is_lost_gets_it_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
