@@ -174,7 +174,8 @@ static void tell_switch(struct server *s, void *context)
     (void)context;
     struct cluster_node nodes[RAFT_NODES_MAX];
     struct sentinel *told = &s->sentinel;
-    if (cluster_nodes(s, nodes) == 0) { /* it joins: they come with the log or the snapshot */
+    /* A leader may be heard before it is reached, and before the log has brought the members. */
+    if (cluster_nodes(s, nodes) == 0 || nodes[0].node != s->status.leader) {
         told->leader = 0;
         told->ask_again_us = s->now_us + ASK_AGAIN_US;
         return;

@@ -159,7 +159,7 @@ struct server {
         uint64_t leader;
         char host[256];   /* "": none was told yet */
         uint16_t port;
-        uint64_t ask_again_us; /* members were not known */
+        uint64_t ask_again_us; /* the leader was no connected member */
         struct pubsub pubsub;  /* sentinel_open.h; other nodes are told nothing of it */
     } sentinel;
     struct key_changes key_changes;

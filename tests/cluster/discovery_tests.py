@@ -7,6 +7,7 @@ from typing import Any
 
 from avow import Client, Cluster, Node, Skipped, free_ports, redis_py
 from backup_tests import backup, check
+from settings_tests import forwarded
 from shed_tests import refusal, sheds
 from snapshot_tests import wait_for
 from tls_tests import Secure, certificate
@@ -156,6 +157,29 @@ def an_open_sentinel_names_the_leader_and_its_changes_without_the_password() -> 
         assert listener.call("PUNSUBSCRIBE") == [b"punsubscribe", b"*", 0]
 
 
+def switch(old: int, new: int) -> list[bytes]:
+    return [b"message", b"+switch-master", b"mymaster 127.0.0.1 %d 127.0.0.1 %d" % (old, new)]
+
+
+def a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is() -> None:
+    with Cluster(3, namespaces=False, steady_disk=True) as cluster:
+        old, node, new = cluster.nodes
+        inner, outer = free_ports(1)[0], new.port + 10000
+        new.options += ["--peer-port", str(inner), "--announce-peer-port", str(outer)]
+        with forwarded(outer, inner):
+            cluster.form()
+        node.kill()
+        node.start()
+        cluster.wait_ready(node)
+        listener = Client(node.address)
+        listener.call("SUBSCRIBE", "+switch-master")
+        assert old.call("RAFT", "TRANSFER", new.number) == b"OK"
+        wait_for("it does not hear the leader", lambda: "leader=%d" % new.number in node.log_tail())
+        with forwarded(outer, inner):
+            told = listener.receive()
+        assert told == switch(old.port, new.port), told
+
+
 def an_open_sentinel_has_nothing_else_whatever_the_password() -> None:
     allowed = {"auth", "hello", "info", "ping", "psubscribe", "punsubscribe", "quit", "role", "subscribe", "unsubscribe",
                "client|id", "client|getname", "client|setname", "client|setinfo"}
@@ -207,4 +231,5 @@ TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_add
          sentinel_names_a_node_that_announces_no_host, a_node_that_is_cut_off_or_removed_draws_no_clients,
          a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next, the_sentinel_port_asks_for_the_password_by_default,
          an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password,
-         a_sentinel_client_with_a_password_passes_over_a_node_that_sheds]
+         a_sentinel_client_with_a_password_passes_over_a_node_that_sheds,
+         a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is]

@@ -64,7 +64,7 @@ def a_lease_spares_rounds_and_ends_before_another_node_leads() -> None:
 
 @contextlib.contextmanager
 def forwarded(port: int, to: int) -> Iterator[None]:
-    """As a container's published port."""
+    """As a container's published port. The connections that stand outlive it."""
     class Forward(socketserver.BaseRequestHandler):
         def handle(self) -> None:
             with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", to)) as inner:
@@ -72,8 +72,10 @@ def forwarded(port: int, to: int) -> Iterator[None]:
                 while data := (ready := select.select(list(other), [], [])[0][0]).recv(1 << 16):
                     other[ready].sendall(data)
 
-    with socketserver.ThreadingTCPServer(("127.0.0.1", port), Forward) as server:
-        server.daemon_threads = True
+    class Server(socketserver.ThreadingTCPServer):
+        allow_reuse_address = daemon_threads = True
+
+    with Server(("127.0.0.1", port), Forward) as server:
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         try:
             yield
