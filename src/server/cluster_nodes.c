@@ -30,6 +30,7 @@ uint32_t cluster_nodes(const struct server *s, struct cluster_node to[static RAF
             continue;
         struct cluster_node *n = &to[count++];
         *n = (struct cluster_node){.node = m->node,
+                                   .member = m,
                                    .host = m->address.host,
                                    .port = member_client_port(s, m),
                                    .is_leader = m->node == leader,

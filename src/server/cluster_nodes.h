@@ -9,6 +9,7 @@
 
 struct cluster_node {
     uint64_t node;
+    const struct member *member; /* in server.consensus */
     char id[SHA1_HEX_SIZE + 1];
     const char *host; /* "": where the client has reached us */
     uint16_t port;

@@ -297,12 +297,17 @@ static void write_message(struct buf *to, enum resp_protocol p, const struct top
     resp_bulk(to, m->text);
 }
 
-static uint64_t deliver_to(struct pubsub *p, const struct topic *t, const struct message *m)
+enum reach { REACH_ALL, REACH_PLAIN, REACH_TLS };
+
+static uint64_t deliver_to(struct pubsub *p, const struct topic *t, const struct message *m,
+                           enum reach reach)
 {
     bool is_written[2] = {false, false};
     const struct queue_node *node = queue_first(&t->subscriptions);
     for (; node != NULL; node = queue_next(&t->subscriptions, node)) {
         struct conn *c = container_of(node, struct subscription, in_topic)->pair.conn;
+        if (reach != REACH_ALL && (c->stream.tls != NULL) != (reach == REACH_TLS))
+            continue;
         const int version = c->session.protocol == RESP3;
         struct buf *bytes = &p->message[version];
         if (!is_written[version])
@@ -335,14 +340,29 @@ static uint64_t for_topics(struct pubsub *p, const struct message *m,
     return sum;
 }
 
-uint64_t pubsub_deliver_in(struct pubsub *p, const struct message *m)
+static uint64_t deliver_all(struct pubsub *p, const struct topic *t, const struct message *m)
 {
-    return p->subscriptions == 0 ? 0 : for_topics(p, m, deliver_to);
+    return deliver_to(p, t, m, REACH_ALL);
+}
+
+static uint64_t deliver_plain(struct pubsub *p, const struct topic *t, const struct message *m)
+{
+    return deliver_to(p, t, m, REACH_PLAIN);
+}
+
+static uint64_t deliver_tls(struct pubsub *p, const struct topic *t, const struct message *m)
+{
+    return deliver_to(p, t, m, REACH_TLS);
 }
 
 uint64_t pubsub_deliver(struct server *s, const struct message *m)
 {
-    return pubsub_deliver_in(&s->pubsub, m);
+    return s->pubsub.subscriptions == 0 ? 0 : for_topics(&s->pubsub, m, deliver_all);
+}
+
+void pubsub_deliver_by_tls(struct pubsub *p, const struct message *m, bool over_tls)
+{
+    for_topics(p, m, over_tls ? deliver_tls : deliver_plain);
 }
 
 static uint64_t count_local(struct pubsub *p, const struct topic *t, const struct message *m)

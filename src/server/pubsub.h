@@ -103,7 +103,8 @@ struct message {
 };
 /* To this node's subscribers; returns how many. */
 uint64_t pubsub_deliver(struct server *s, const struct message *m);
-uint64_t pubsub_deliver_in(struct pubsub *p, const struct message *m);
+/* The same in p, to those alone that are, or are not, connected over TLS. */
+void pubsub_deliver_by_tls(struct pubsub *p, const struct message *m, bool over_tls);
 /* How many subscribers other nodes have told of. */
 uint64_t pubsub_local_receivers(const struct server *s, const struct message *m);
 uint64_t pubsub_remote_receivers(const struct server *s, const struct message *m);

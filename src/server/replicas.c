@@ -13,7 +13,7 @@ static uint16_t as_asked(const struct server *s, uint16_t port, bool over_tls)
                ? (uint16_t)(port + config->tls_port - config->port) : port;
 }
 
-static uint16_t port_of(const struct server *s, const struct member *m, bool over_tls)
+uint16_t member_port(const struct server *s, const struct member *m, bool over_tls)
 {
     const struct client_ports ports = http_book_ports(s, m->node);
     if (ports.usual != 0 || m->node == node_id(s->node))
@@ -26,12 +26,12 @@ static uint16_t port_of(const struct server *s, const struct member *m, bool ove
 
 uint16_t member_port_for(const struct conn *c, const struct member *m)
 {
-    return port_of(c->server, m, c->stream.tls != NULL);
+    return member_port(c->server, m, c->stream.tls != NULL);
 }
 
 uint16_t member_client_port(const struct server *s, const struct member *m)
 {
-    return s->running != NULL ? member_port_for(s->running->conn, m) : port_of(s, m, false);
+    return s->running != NULL ? member_port_for(s->running->conn, m) : member_port(s, m, false);
 }
 
 /* The leader knows what each has; another node, that a majority has what is committed. */

@@ -169,6 +169,23 @@ void local_sentinel(struct server *s, struct conn *c, struct exec *x)
 
 /* --- +switch-master --------------------------------------------------------------------------- */
 
+/* Clients connect to what the message says, in the way in which they have subscribed. */
+static void tell_address(struct server *s, const struct cluster_node *leader, bool over_tls)
+{
+    struct sentinel *told = &s->sentinel;
+    const uint16_t old_port = told->ports[over_tls];
+    const uint16_t port = told->ports[over_tls] = member_port(s, leader->member, over_tls);
+    if (told->host[0] == '\0' || (old_port == port && strcmp(told->host, leader->host) == 0))
+        return;
+    struct buf text = {0};
+    buf_printf(&text, "%s %s %u %s %u", s->config.sentinel_master_name, told->host, old_port,
+               leader->host, port);
+    const struct message m = {.channel = BYTES("+switch-master"), .text = buf_bytes(&text)};
+    pubsub_deliver_by_tls(&s->pubsub, &m, over_tls);
+    pubsub_deliver_by_tls(&told->pubsub, &m, over_tls);
+    buf_clear(&text);
+}
+
 static void tell_switch(struct server *s, void *context)
 {
     (void)context;
@@ -180,18 +197,9 @@ static void tell_switch(struct server *s, void *context)
         told->ask_again_us = s->now_us + ASK_AGAIN_US;
         return;
     }
-    if (told->host[0] != '\0' &&
-        (told->port != nodes[0].port || strcmp(told->host, nodes[0].host) != 0)) {
-        struct buf text = {0};
-        buf_printf(&text, "%s %s %u %s %u", s->config.sentinel_master_name, told->host, told->port,
-                   nodes[0].host, nodes[0].port);
-        const struct message m = {.channel = BYTES("+switch-master"), .text = buf_bytes(&text)};
-        pubsub_deliver(s, &m);
-        pubsub_deliver_in(&s->sentinel.pubsub, &m);
-        buf_clear(&text);
-    }
+    tell_address(s, &nodes[0], false);
+    tell_address(s, &nodes[0], true);
     snprintf(told->host, sizeof(told->host), "%s", nodes[0].host);
-    told->port = nodes[0].port;
 }
 
 void sentinel_turn(struct server *s)

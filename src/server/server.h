@@ -158,7 +158,7 @@ struct server {
     struct sentinel {     /* sentinel.c: the leader that was told last, and where it is */
         uint64_t leader;
         char host[256];   /* "": none was told yet */
-        uint16_t port;
+        uint16_t ports[2]; /* without TLS, with it */
         uint64_t ask_again_us; /* the leader was no connected member */
         struct pubsub pubsub;  /* sentinel_open.h; other nodes are told nothing of it */
     } sentinel;

@@ -7,6 +7,7 @@ from typing import Any
 
 from avow import Client, Cluster, Node, Skipped, free_ports, redis_py
 from backup_tests import backup, check
+from io_threads_tests import client_over, connects
 from settings_tests import forwarded
 from shed_tests import refusal, sheds
 from snapshot_tests import wait_for
@@ -180,6 +181,18 @@ def a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is() -> None:
         assert told == switch(old.port, new.port), told
 
 
+def a_switch_is_told_over_tls_with_the_ports_of_tls() -> None:
+    with Cluster(2, namespaces=False, options=["--tls-auth-clients", "no"], steady_disk=True) as cluster:
+        old, new = (Secure(cluster, node, cluster.directory + "/tls") for node in cluster.nodes)
+        cluster.form()
+        plain, secured = (client_over(connect()) for connect in connects(old.node, old.port, old.ca))
+        for listener in (plain, secured):
+            listener.call("SUBSCRIBE", "+switch-master")
+        assert old.node.call("RAFT", "TRANSFER", new.node.number) == b"OK"
+        told = [plain.receive(), secured.receive()]
+        assert told == [switch(old.node.port, new.node.port), switch(old.port, new.port)], told
+
+
 def an_open_sentinel_has_nothing_else_whatever_the_password() -> None:
     allowed = {"auth", "hello", "info", "ping", "psubscribe", "punsubscribe", "quit", "role", "subscribe", "unsubscribe",
                "client|id", "client|getname", "client|setname", "client|setinfo"}
@@ -232,4 +245,5 @@ TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_add
          a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next, the_sentinel_port_asks_for_the_password_by_default,
          an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password,
          a_sentinel_client_with_a_password_passes_over_a_node_that_sheds,
-         a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is]
+         a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is,
+         a_switch_is_told_over_tls_with_the_ports_of_tls]
