@@ -457,6 +457,7 @@ void shard_status(const struct shard *s, struct shard_status *status)
         .space = s->space,
         .space_own = s->space_own,
         .space_leader = s->space_leader,
+        .voters = s->voters,
         .is_alone = s->voters == 1,
         .is_behind = s->backlog.is_behind,
         .is_relay_jammed = s->relay.is_jammed,

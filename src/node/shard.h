@@ -241,6 +241,7 @@ struct shard_status {
     uint8_t space_leader;     /* of a follower: what the leader refuses */
     uint8_t service; /* enum service */
     uint32_t level;  /* feature level, as applied */
+    uint32_t voters; /* of the configuration in force */
     bool is_alone;   /* there is no other voter */
     bool is_behind;  /* reads are refused (backlog.c) */
     bool is_relay_jammed; /* a link is slower than what is published here (relay_peers.c) */

@@ -257,11 +257,11 @@ void pending_admin_done(struct server *s, struct admin *admin)
 uint64_t pending_members_holding(const struct server *s, uint64_t index)
 {
     const struct raft_status *raft = &s->consensus.raft;
-    uint64_t voters = raft->config.incoming.count, counted = 0;
+    uint64_t counted = 0;
     for (size_t i = 0; i < raft->peer_count; i++)
         counted += raft->role == RAFT_LEADER && raft->peers[i].match_index >= index;
     /* It was answered, hence committed: on a majority, of which this node may be one. */
-    const uint64_t sure = voters / 2;
+    const uint64_t sure = s->status.voters / 2;
     return MAX(sure, counted);
 }
 

@@ -150,6 +150,17 @@ def waits_for_one_entry_end_each_by_its_own_terms() -> None:
         assert brief.call("WAIT", 2, 500) == 1, "what holds of an earlier entry was taken for this one"
 
 
+def wait_counts_no_members_that_were_removed() -> None:
+    with Cluster(namespaces=False, steady_disk=True) as cluster:
+        cluster.form()
+        client = Client(cluster.leader().address)
+        for node in cluster.followers():
+            assert client.call("RAFT", "REMOVE", node.number) == b"OK"
+        client.call("SET", "k", "v")
+        assert client.call("WAIT", 1, 50) == 0
+        assert client.call("WAITAOF", 1, 1, 50) == [1, 0]
+
+
 def waits_behind_a_stuck_one_tell_all_members_that_have_their_write() -> None:
     with Cluster(5, namespaces=False) as cluster:
         cluster.form()
@@ -170,4 +181,5 @@ TESTS = [
     messages_between_writes_keep_their_order_on_all_nodes,
     the_writes_of_a_client_that_dies_are_announced,
     waits_for_one_entry_end_each_by_its_own_terms,
+    wait_counts_no_members_that_were_removed,
 ]
