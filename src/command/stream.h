@@ -74,6 +74,9 @@ void stream_touched(struct stream *s);
 
 /* Feature level from which on a node knows value_bytes, so that trimming reads no entries. */
 #define STREAM_LEVEL_SIZED 8
+/* And from which on trimming heeds that a node's last id may lie behind the first of later nodes:
+ * its entry was deleted, and XSETID has lowered the stream's last id. */
+#define STREAM_LEVEL_OVERLAP 21
 
 /* As a row: last:16 bytes:4 value_bytes:4 count:4 deleted:4 before:16, then the names of the first
  * entry's fields, which later entries with the same ones do not repeat in Redis's listpack. */

@@ -279,10 +279,13 @@ uint64_t stream_trim_refs(struct exec *x, struct stream *s, const struct stream_
             break;
         struct stream_id *ids;
         const uint32_t count = list_ids(x, s, &n, &ids);
-        for (uint32_t i = 0; i < count && (is_whole || stream_trim_takes(s, t, ids[i])); i++)
+        uint32_t i = 0;
+        for (; i < count && (is_whole || stream_trim_takes(s, t, ids[i])); i++)
             deleted += delete_entry(s, &all, &d, ids[i]) == GONE;
-        from = n.last;
-        if (!is_whole || !stream_id_next(&from))
+        const bool may_overlap = s->level >= STREAM_LEVEL_OVERLAP;
+        const bool goes_on = is_whole || (may_overlap && t->by == TRIM_MINID && i == count);
+        from = may_overlap ? n.first : n.last;
+        if (!goes_on || !stream_id_next(&from))
             break;
     }
     return deleted;

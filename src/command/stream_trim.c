@@ -21,7 +21,7 @@ bool stream_trim_takes_node(const struct stream *s, const struct stream_trim *t,
                                 : stream_id_compare(n->last, t->minid) < 0;
 }
 
-/* Deletes the first entries: count of them, or, where that is 0, those that t wants. */
+/* Deletes the first entries, up to count: those that t wants, or, where it is NULL, all. */
 static uint64_t delete_first(struct stream *s, const struct stream_trim *t, uint64_t count)
 {
     uint8_t key[STREAM_ID_SIZE];
@@ -32,7 +32,7 @@ static uint64_t delete_first(struct stream *s, const struct stream_trim *t, uint
     s->first = STREAM_ID_MIN;
     while (object_next(&cursor, &subkey, &value)) {
         const struct stream_id id = stream_id_decode(subkey);
-        if (count > 0 ? deleted == count : !stream_trim_takes(s, t, id)) {
+        if (deleted == count || (t != NULL && !stream_trim_takes(s, t, id))) {
             s->first = id;
             break;
         }
@@ -121,7 +121,7 @@ uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
         if (stream_trim_takes_node(s, t, &n)) {
             if (deleted == 0 && (deleted = delete_span(s, t, n.first)) > 0)
                 continue;
-            const uint64_t gone = delete_first(s, t, n.count);
+            const uint64_t gone = delete_first(s, NULL, n.count);
             CHECK(gone == n.count);
             deleted += gone;
             stream_node_delete(s, &n);
@@ -129,7 +129,8 @@ uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
         }
         if (t->approximate)
             break;
-        const uint64_t gone = delete_first(s, t, 0);
+        const bool may_overlap = s->level >= STREAM_LEVEL_OVERLAP;
+        const uint64_t gone = delete_first(s, t, may_overlap ? n.count : UINT64_MAX);
         n.count -= (uint32_t)gone;
         n.deleted += (uint32_t)gone;
         deleted += gone;
@@ -137,7 +138,8 @@ uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
             stream_node_delete(s, &n);
         else if (gone > 0)
             stream_node_put(s, &n);
-        break;
+        if (n.count > 0 || !may_overlap)
+            break;
     }
     buf_clear(&row);
     uint8_t key[STREAM_ID_SIZE];

@@ -349,6 +349,38 @@ static void what_is_too_much_is_refused(void **state)
     world_close(&w);
 }
 
+/* Entries 1 to 11, of which the first node ended with 1000 once. */
+static void take_back_an_id(struct world *w)
+{
+    run(w, "del s");
+    run(w, "xadd s 1 f v");
+    run(w, "xadd s 2 f v");
+    run(w, "xadd s 1000 f v");
+    run(w, "xdel s 1000");
+    run(w, "xsetid s 2");
+    for (int id = 3; id <= 11; id++)
+        run(w, "xadd s %d f v", id);
+}
+
+static void trimming_passes_a_node_whose_last_id_was_taken_back(void **state)
+{
+    (void)state;
+    static const char *const trims[] = {
+        "xtrim s minid 8",        "xtrim s maxlen 4",        "xtrim s minid 8 delref",
+        "xtrim s maxlen 4 acked", "xtrim s maxlen 4 delref",
+    };
+    struct world w;
+    world_open(&w, CACHE_BYTES);
+    run(&w, "config set stream-node-max-entries 3");
+    for (size_t i = 0; i < ARRAY_COUNT(trims); i++) {
+        take_back_an_id(&w);
+        assert_int_equal(number(&w, trims[i]), 7);
+        assert_true(bytes_has_prefix(run(&w, "xrange s - +"), BYTES("*4\r\n*2\r\n$3\r\n8-0")));
+        assert_int_equal(number(&w, "xtrim s minid 5000"), 4);
+    }
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -359,6 +391,7 @@ int main(void)
         cmocka_unit_test(digests_know_groups_but_no_numbers),
         cmocka_unit_test(deleted_rows_are_not_walked),
         cmocka_unit_test(what_is_too_much_is_refused),
+        cmocka_unit_test(trimming_passes_a_node_whose_last_id_was_taken_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
