@@ -189,13 +189,13 @@ static uint64_t count_within(struct object *array, const struct ranges *r, uint6
     return count;
 }
 
-static uint64_t erase_within(struct object *array, const struct ranges *r)
+static uint64_t erase_within(const struct exec *x, struct object *array, const struct ranges *r)
 {
     struct ranges_walk w;
     struct bytes value;
     uint64_t index, count = 0;
     within_begin(&w, array, r);
-    for (; within_next(&w, &index, &value); count++)
+    for (; !room_stops(x) && within_next(&w, &index, &value); count++)
         array_erase_known(array, index, value);
     within_end(&w);
     array_mend(array);
@@ -217,11 +217,12 @@ static void keep_by_copy(struct exec *x, struct object *array, const struct rang
     struct ranges_walk w;
     struct bytes value;
     within_begin(&w, array, r);
-    for (uint64_t i = 0; i < count && within_next(&w, &kept[i].index, &value); i++)
+    for (uint64_t i = 0; i < count && !room_stops(x) && within_next(&w, &kept[i].index, &value);
+         i++)
         kept[i].value = room_copy(x, value);
     within_end(&w);
     array_clear(array);
-    for (uint64_t i = 0; i < count; i++)
+    for (uint64_t i = 0; i < count && !room_stops(x); i++)
         array_put(array, kept[i].index, kept[i].value);
     array_set_next(array, next);
 }
@@ -233,7 +234,7 @@ static bool erase_ranges(struct exec *x, struct object *array, const struct rang
 {
     const uint64_t count = object_count(array), most = x->settings->apply_rows_max;
     if (count <= most || count_within(array, r, most) <= most) {
-        *erased = erase_within(array, r);
+        *erased = erase_within(x, array, r);
         return true;
     }
     const struct ranges rest = others(x, r);

@@ -92,8 +92,8 @@ static bool keep_back(struct exec *x, struct object *array, struct array_range r
     uint64_t index, expected = range.last;
     bool is_through = false;
     array_walk_begin(&w, array, range, BACKWARD);
-    while (!is_through && kept->count < kept->max && array_walk_next(&w, &index, &value) &&
-           index == expected) {
+    while (!is_through && kept->count < kept->max && !room_stops(x) &&
+           array_walk_next(&w, &index, &value) && index == expected) {
         kept->values[kept->count++] = room_copy(x, value);
         is_through = expected-- == range.first;
     }
@@ -112,7 +112,7 @@ static bool turn(struct exec *x, struct object *array, uint64_t size)
     if (keep_back(x, array, (struct array_range){0, last}, &kept) && last + 1 < length)
         keep_back(x, array, (struct array_range){last + 1, length - 1}, &kept);
     array_clear(array);
-    for (uint64_t i = 0; i < kept.count; i++)
+    for (uint64_t i = 0; i < kept.count && !room_stops(x); i++)
         array_put(array, i, kept.values[kept.count - 1 - i]);
     array_set_next(array, kept.count);
     return true;

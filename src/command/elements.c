@@ -63,7 +63,7 @@ static void draw_by_walk(struct exec *x, struct object *o, uint8_t space, uint64
     struct bytes subkey, value;
     uint64_t ahead = object_count(o);
     object_seek(o, &cursor, space, BYTES_NONE, FORWARD);
-    for (; count > 0; count--) {
+    for (; count > 0 && !room_stops(x); count--) {
         uint64_t passed = 0;
         while (prng_below(x->chance, ahead--) >= count)
             passed++;

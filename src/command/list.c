@@ -6,6 +6,7 @@
 #include "command/block.h"
 #include "command/elements.h"
 #include "command/pop.h"
+#include "command/room.h"
 #include "command/table.h"
 
 static const char *const ends[] = {[LIST_LEFT] = "left", [LIST_RIGHT] = "right"};
@@ -87,7 +88,7 @@ static void reply_elements(struct exec *x, struct object *list, enum list_end en
     struct bytes value;
     uint64_t position;
     list_seek(list, &cursor, left ? 0 : object_count(list) - 1, left ? FORWARD : BACKWARD);
-    for (; count > 0 && list_next(&cursor, &position, &value); count--)
+    for (; count > 0 && !room_stops(x) && list_next(&cursor, &position, &value); count--)
         reply_bulk(x, value);
     object_cursor_close(&cursor);
 }
@@ -101,7 +102,7 @@ static void pop_elements(struct exec *x, struct object *list, enum list_end end,
         delete_emptied(x, list, EVENT_LIST, list_pop_events[end]);
         return;
     }
-    for (uint64_t i = 0; i < count; i++)
+    for (uint64_t i = 0; i < count && !room_stops(x); i++)
         list_drop_nth(list, end, i, count);
     changed(x, list, EVENT_LIST, list_pop_events[end]);
 }

@@ -143,7 +143,7 @@ static struct bytes *take_block(struct exec *x, struct object *source, const str
     /* One by one, what is pushed to the left comes to stand in front of what was popped before. */
     const bool turns = m->in_bulk ? m->from == LIST_RIGHT : m->to == LIST_LEFT;
     struct bytes *block = arena_alloc(x->arena, count * sizeof(*block));
-    for (uint64_t i = 0; i < count; i++) {
+    for (uint64_t i = 0; i < count && !room_stops(x); i++) {
         block[turns ? count - 1 - i : i] = room_copy(x, list_peek(source, m->from));
         list_drop_nth(source, m->from, i, count);
     }
@@ -153,14 +153,14 @@ static struct bytes *take_block(struct exec *x, struct object *source, const str
 static void push_block(struct exec *x, struct object *target, const struct list_move *m,
                        const struct bytes *block, uint64_t count)
 {
-    for (uint64_t i = 0; i < count; i++)
+    for (uint64_t i = 0; i < count && !room_stops(x); i++)
         push_moved(x, target, m->to, block[m->to == LIST_LEFT ? count - 1 - i : i]);
 }
 
 static void reply_block(struct exec *x, const struct bytes *block, uint64_t count)
 {
     reply_array(x, count);
-    for (uint64_t i = 0; i < count; i++)
+    for (uint64_t i = 0; i < count && !room_stops(x); i++)
         reply_bulk(x, block[i]);
 }
 

@@ -347,7 +347,7 @@ void list_mend(struct exec *x, struct object *list)
     list_fences_cut(list, e.last + 1, old.last + 1);
     set_ends(list, e);
     const uint64_t points = (e.last - e.first) / LIST_STEP;
-    if (points > SPARSE_MIN && points / SPARSE_MAX > object_count(list))
+    if (points > SPARSE_MIN && points / SPARSE_MAX > object_count(list) && !room_stops(x))
         renumber(x, list);
 }
 

@@ -28,7 +28,7 @@ static void lrange(struct exec *x)
     reply_array(x, left);
     if (left > 0 && !long_read_takes_part(x, &list, left)) {
         list_seek(&list, &cursor, from, FORWARD);
-        for (; left > 0 && list_next(&cursor, &position, &value); left--)
+        for (; left > 0 && !room_stops(x) && list_next(&cursor, &position, &value); left--)
             reply_bulk(x, value);
         object_cursor_close(&cursor);
     }
@@ -42,7 +42,7 @@ static void keep_by_copy(struct exec *x, struct object *list, uint64_t from, uin
     struct object_cursor cursor;
     uint64_t position;
     list_seek(list, &cursor, from, FORWARD);
-    for (uint64_t i = 0; i < kept; i++) {
+    for (uint64_t i = 0; i < kept && !room_stops(x); i++) {
         struct bytes value;
         const bool is_there = list_next(&cursor, &position, &value);
         CHECK(is_there);
@@ -52,7 +52,7 @@ static void keep_by_copy(struct exec *x, struct object *list, uint64_t from, uin
     const uint64_t deadline = list->deadline;
     object_replace(list, TYPE_LIST, ENCODING_QUICKLIST);
     object_set_deadline(list, deadline);
-    for (uint64_t i = 0; i < kept; i++)
+    for (uint64_t i = 0; i < kept && !room_stops(x); i++)
         list_push(x, list, LIST_RIGHT, values[i]);
 }
 
@@ -129,7 +129,7 @@ static uint64_t erase_equal(struct exec *x, struct object *list, struct bytes wa
     struct bytes value;
     uint64_t position, count = 0;
     begin_search(list, &cursor, direction);
-    while (count < limit && list_next(&cursor, &position, &value))
+    while (count < limit && !room_stops(x) && list_next(&cursor, &position, &value))
         if (bytes_equal(value, wanted)) {
             list_erase(list, position, wanted);
             count++;

@@ -18,6 +18,16 @@ bool room_is_over(const struct exec *x)
            (x->made_max > 0 && x->made + keyspace_savepoint_peak(x->keyspace) > x->made_max);
 }
 
+bool room_stops(const struct exec *x)
+{
+    return x->level >= ROOM_LEVEL_STOPS && room_is_over(x);
+}
+
+bool room_has_copies(struct exec *x, uint64_t count)
+{
+    return x->level < ROOM_LEVEL_STOPS || room_has(x, count * COPY_PRICE);
+}
+
 bool room_has(struct exec *x, size_t bytes)
 {
     if (x->made_max == 0 ||

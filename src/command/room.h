@@ -11,11 +11,16 @@
 #include "command/command.h"
 
 #define ROOM_LEVEL 4 /* feature level from which on requests in apply have a bound */
+#define ROOM_LEVEL_STOPS 21 /* and from which on room_stops() can be true */
 
 /* So many bytes were made, or are about to be. */
 void room_take(struct exec *x, size_t bytes);
 /* Of a plain read: its reply is larger than its client may leave unsent (reply.size_max). */
 bool room_is_over(const struct exec *x);
+/* room_is_over(), for loops that go on to their end below ROOM_LEVEL_STOPS. */
+bool room_stops(const struct exec *x);
+/* room_has() for the least that count copies take; always true below ROOM_LEVEL_STOPS. */
+bool room_has_copies(struct exec *x, uint64_t count);
 /* Whether so many more fit; false: x is over now. Asked before they are made at once. */
 bool room_has(struct exec *x, size_t bytes);
 /* How many more fit; UINT64_MAX: there is no bound. */

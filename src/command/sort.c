@@ -134,7 +134,7 @@ static void load_set(struct exec *x, struct sorting *s, struct object *set)
     struct object_cursor cursor;
     struct bytes member, nothing;
     object_seek(set, &cursor, SPACE_MEMBER, BYTES_NONE, FORWARD);
-    while (object_next(&cursor, &member, &nothing))
+    while (!room_stops(x) && object_next(&cursor, &member, &nothing))
         load(x, s, member, 0);
     object_cursor_close(&cursor);
 }
@@ -152,7 +152,7 @@ static void load_zset(struct exec *x, struct sorting *s, struct object *zset,
                                      .last = (int64_t)(span->first + span->count) - 1};
     struct zset_walk w;
     zset_walk_begin(&w, zset, &range, span->direction);
-    while (zset_walk_next(&w))
+    while (!room_stops(x) && zset_walk_next(&w))
         load(x, s, w.member, 0);
     zset_walk_end(&w);
 }
@@ -166,7 +166,8 @@ static void load_list(struct exec *x, struct sorting *s, struct object *list,
     struct bytes value;
     uint64_t position;
     list_seek(list, &cursor, from, span->direction);
-    for (uint64_t i = 0; i < span->count && list_next(&cursor, &position, &value); i++)
+    for (uint64_t i = 0; i < span->count && !room_stops(x) && list_next(&cursor, &position, &value);
+         i++)
         load(x, s, value, s->descending ? UINT64_MAX - i : i);
     object_cursor_close(&cursor);
 }
@@ -182,6 +183,8 @@ static void load_elements(struct exec *x, struct sorting *s, struct object *o)
         s->from = 0;
         s->to = span.count;
     }
+    if (!room_has_copies(x, span.count))
+        return;
     s->at = arena_alloc(x->arena, span.count * sizeof(*s->at));
     if (span.count == 0)
         return;
@@ -191,7 +194,7 @@ static void load_elements(struct exec *x, struct sorting *s, struct object *o)
         load_zset(x, s, o, &span);
     else
         load_list(x, s, o, &span);
-    CHECK(s->count == span.count);
+    CHECK(s->count == span.count || room_stops(x));
 }
 
 /* --- values of other keys --------------------------------------------------------------------- */
@@ -424,7 +427,7 @@ static void sort_key(struct exec *x, bool may_store)
     if (!is_taken)
         load_elements(x, &s, &o);
     object_close(&o);
-    if (is_taken)
+    if (is_taken || room_stops(x))
         return;
     const uint64_t gets = (s.to - s.from) * gets_with_star(x, &s);
     s.lookups = lookups_of_keys(x, (weighs_by_keys(&s) ? s.count : 0) + gets);

@@ -3,6 +3,7 @@
 #include "command/long_read.h"
 #include "command/patch.h"
 #include "command/rehearsal.h"
+#include "command/room.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/stream_probe.h"
@@ -395,7 +396,7 @@ static void claim_range(struct exec *x, struct auto_claim *a)
     a->next = STREAM_ID_MIN;
     const size_t begun = reply_array_begin(x);
     pending_walk(&c->stream->object, c->group, 0, a->start, &cursor);
-    while (rehearsal_goes_on(x) && pending_next(&cursor, &p)) {
+    while (rehearsal_goes_on(x) && !room_stops(x) && pending_next(&cursor, &p)) {
         if (looks-- == 0 || left == 0) {
             a->next = p.id;
             break;

@@ -9,6 +9,7 @@
 #include "command/block.h"
 #include "command/patch.h"
 #include "command/rehearsal.h"
+#include "command/room.h"
 #include "command/settings.h"
 #include "command/stream_group.h"
 #include "command/stream_probe.h"
@@ -222,9 +223,9 @@ struct delivery {
     bool no_ack, claims;
 };
 
-static bool may_go_on(const struct delivery *d, uint64_t given)
+static bool may_go_on(const struct exec *x, const struct delivery *d, uint64_t given)
 {
-    return d->count == 0 || given < d->count;
+    return (d->count == 0 || given < d->count) && !room_stops(x);
 }
 
 static void reply_new(struct exec *x, const struct delivery *d, struct stream_id id,
@@ -251,7 +252,7 @@ static uint64_t deliver_new(struct exec *x, struct delivery *d, uint64_t so_far)
     stream_id_next(&from);
     from = stream_id_max(from, s->first);
     object_seek(&s->object, &cursor, SPACE_ENTRY, stream_id_encode(from, key), FORWARD);
-    while (may_go_on(d, count) && object_next(&cursor, &subkey, &value)) {
+    while (may_go_on(x, d, count) && object_next(&cursor, &subkey, &value)) {
         const struct stream_pending p = {
             .id = stream_id_decode(subkey), .consumer = d->consumer,
             .delivered_ms = (int64_t)keyspace_now(x->keyspace), .deliveries = 1};
@@ -280,7 +281,7 @@ static uint64_t deliver_again(struct exec *x, struct delivery *d, struct stream_
     uint64_t count = 0;
     stream_id_next(&id);
     pending_walk(&d->stream.object, &d->group, d->consumer, id, &cursor);
-    while (may_go_on(d, count) && rehearsal_goes_on(x) && pending_next(&cursor, &p)) {
+    while (may_go_on(x, d, count) && rehearsal_goes_on(x) && pending_next(&cursor, &p)) {
         count++;
         if (!group_entry(&d->stream, &d->group, p.id, &value)) {
             reply_array(x, 2);

@@ -1,6 +1,7 @@
 /* stream_reclaim.c -- XREADGROUP CLAIM: entries that were pending for long go to the consumer that
  * asks, before anything new; those that were released first. */
 
+#include "command/room.h"
 #include "command/stream_read.h"
 
 void reply_delivered(struct exec *x, struct stream_id id, struct bytes value, int64_t idle_ms,
@@ -58,7 +59,7 @@ uint64_t reclaim(struct exec *x, struct stream *s, struct stream_group *g, uint6
     struct bytes entry;
     uint64_t count = 0;
     time_walk(&s->object, g, &cursor);
-    while ((r->count == 0 || count < r->count) && time_next(&cursor, &p) &&
+    while ((r->count == 0 || count < r->count) && !room_stops(x) && time_next(&cursor, &p) &&
            idle_since(x, p.delivered_ms) >= r->idle_min_ms) {
         if (p.turn > last_turn || !stream_entry(s, p.id, &entry))
             continue;

@@ -7,6 +7,7 @@
 #include "base/encode.h"
 #include "base/panic.h"
 #include "command/long_read.h"
+#include "command/room.h"
 #include "command/settings.h"
 #include "command/stream.h"
 
@@ -624,7 +625,7 @@ void reply_stream_range(struct exec *x, struct stream *s, const struct stream_ra
     while ((range->count == 0 || w.count < range->count) && object_next(&cursor, &subkey, &value)) {
         const struct stream_id id = stream_id_decode(subkey);
         if (stream_id_compare(id, range->start) < 0 || stream_id_compare(id, range->end) > 0 ||
-            is_rest_taken(x, s, &w))
+            room_stops(x) || is_rest_taken(x, s, &w))
             break;
         reply_stream_entry(x, id, value);
         w.bytes += subkey.size + value.size;

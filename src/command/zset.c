@@ -12,6 +12,7 @@
 #include "command/long_read.h"
 #include "command/patch.h"
 #include "command/pop.h"
+#include "command/room.h"
 #include "command/settings.h"
 #include "command/table.h"
 #include "resp/resp_write.h"
@@ -387,7 +388,7 @@ static void take_members(struct exec *x, struct object *zset, enum direction dir
     const bool is_all = count == object_count(zset);
     struct zset_walk w;
     zset_walk_begin(&w, zset, &range, direction);
-    while (zset_walk_next(&w)) {
+    while (!room_stops(x) && zset_walk_next(&w)) {
         zset_reply_pair(x, w.member, w.score, nested);
         if (!is_all)
             object_del_scored(zset, w.subkey);

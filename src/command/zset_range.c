@@ -312,7 +312,8 @@ static void reply_selection(struct exec *x, struct object *zset, const struct se
     const uint64_t known = x->script != NULL && may_write ? KNOWN_MAX : 0;
     const size_t begun = reply_array_begin(x);
     select_begin(&w, zset, s);
-    for (; count < s->limit && !long_read_takes_rest(x, zset, count) && zset_walk_next(&w);
+    for (; count < s->limit && !room_stops(x) && !long_read_takes_rest(x, zset, count) &&
+           zset_walk_next(&w);
          count++) {
         if (count < known)
             object_know_member(zset, w.subkey);

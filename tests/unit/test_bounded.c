@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "command/room.h"
 #include "machine_world.h"
 
 #define CACHE_BYTES ((size_t)8 << 20)
@@ -332,6 +333,71 @@ static const char *both_exec(struct pair *p, const char *const *texts)
     return reply;
 }
 
+/* Keys of 20000 elements, of which about a tenth fit. */
+static void fill_long(struct pair *p)
+{
+    static const char *const adds[] = {
+        "redis.call('rpush','l',v)",     "redis.call('sadd','e',v)",
+        "redis.call('zadd','z',i,v)",    "redis.call('xadd','s','*','f',v)",
+        "redis.call('arinsert','a',v)",  "redis.call('rpush','same',string.rep('x',300))",
+    };
+    char script[200];
+    set_setting(&p->here, "apply-bytes-max", "256mb");
+    for (size_t i = 0; i < ARRAY_COUNT(adds); i++) {
+        snprintf(script, sizeof(script),
+                 "for i=1,20000 do local v=i..string.rep('x',300) %s end", adds[i]);
+        const struct bytes args[] = {BYTES("EVAL"), bytes_from_string(script), BYTES("0")};
+        const struct request eval = {.kind = REQ_COMMAND, .args = args, .arg_count = 3};
+        assert_string_equal(apply_request_of(&p->here, &eval), "$-1\r\n");
+    }
+    run(&p->here, "XGROUP CREATE s new 0");
+    run(&p->here, "XGROUP CREATE s old 0");
+    run(&p->here, "XREADGROUP GROUP old c CLAIM 0 STREAMS s >");
+    set_setting(&p->here, "apply-bytes-max", ROOM);
+}
+
+static uint64_t touched_in_vain(struct world *w, const char *text)
+{
+    const uint64_t digest = keyspace_digest(w->k), before = keyspace_touched(w->k);
+    const char *reply = run(w, text);
+    if (strncmp(reply, REFUSAL, strlen(REFUSAL)) != 0)
+        fail_msg("%.60s: %.100s", text, reply);
+    if (strncmp(text, "EVAL", 4) != 0) /* its text stays */
+        assert_int_equal(keyspace_digest(w->k), digest);
+    return keyspace_touched(w->k) - before;
+}
+
+static void work_ends_with_the_room(void **state)
+{
+    (void)state;
+    char remove[400] = "LREM same 0 ";
+    memset(remove + strlen(remove), 'x', 300);
+    const char *const texts[] = {
+        "XREADGROUP GROUP new c STREAMS s >", "XREADGROUP GROUP old c STREAMS s 0",
+        "XREADGROUP GROUP old d CLAIM 0 STREAMS s >", "XAUTOCLAIM s old d 0 - COUNT 99999",
+        "LPOP l 19999", "RPOP l 20000", "ZPOPMIN z 19999", "ZPOPMAX z 20000", "SPOP e 19999",
+        "LMOVEM l to LEFT LEFT COUNT 19999 BULK", "LMOVEM l l LEFT RIGHT COUNT 20000 OBO",
+        "SORT l ALPHA LIMIT 0 1 STORE to", "SORT e ALPHA LIMIT 0 1 STORE to",
+        "SORT z ALPHA LIMIT 0 1 STORE to", "ARRING a 19999 v", "ARDELRANGE a 1 19999", remove,
+        "EVAL redis.call('del','x')redis.call('lrange','l',0,-1) 0",
+        "EVAL redis.call('del','x')redis.call('zrange','z',0,-1) 0",
+        "EVAL redis.call('del','x')redis.call('xrange','s','-','+') 0",
+    };
+    struct pair older, newer;
+    pair_init(&older, ROOM_LEVEL_STOPS - 1);
+    pair_init(&newer, ROOM_LEVEL_STOPS);
+    fill_long(&older);
+    fill_long(&newer);
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
+        const uint64_t all = touched_in_vain(&older.here, texts[i]);
+        const uint64_t part = touched_in_vain(&newer.here, texts[i]);
+        if (part > all / 3)
+            fail_msg("%.60s: %d of %d rows", texts[i], (int)part, (int)all);
+    }
+    pair_clear(&older);
+    pair_clear(&newer);
+}
+
 static void from_level_19_on_only_the_origin_reads_large_keys(void **state)
 {
     (void)state;
@@ -395,6 +461,7 @@ int main(void)
         cmocka_unit_test(what_a_request_brings_is_no_charge),
         cmocka_unit_test(requests_of_an_entry_share_its_room),
         cmocka_unit_test(below_level_4_nothing_is_refused),
+        cmocka_unit_test(work_ends_with_the_room),
         cmocka_unit_test(from_level_19_on_only_the_origin_reads_large_keys),
         cmocka_unit_test(what_the_origin_reads_is_bounded_and_changes_nothing),
         cmocka_unit_test(scripts_read_no_more_than_fits),
