@@ -103,7 +103,7 @@ static void pop_elements(struct exec *x, struct object *list, enum list_end end,
         return;
     }
     for (uint64_t i = 0; i < count && !room_stops(x); i++)
-        list_drop_nth(list, end, i, count);
+        list_drop_nth(x, list, end, i, count);
     changed(x, list, EVENT_LIST, list_pop_events[end]);
 }
 
@@ -113,7 +113,7 @@ static void pop_one(struct exec *x, enum list_end end)
     if (!open_key_or_null(x, 1, TYPE_LIST, &list))
         return;
     reply_bulk(x, list_peek(&list, end));
-    list_drop(&list, end);
+    list_drop(x, &list, end);
     changed(x, &list, EVENT_LIST, list_pop_events[end]);
     object_close(&list);
 }
@@ -197,7 +197,7 @@ static void blocking_pop(struct exec *x, enum list_end end)
     reply_array(x, 2);
     reply_bulk(x, list.name);
     reply_bulk(x, list_peek(&list, end));
-    list_drop(&list, end);
+    list_drop(x, &list, end);
     changed(x, &list, EVENT_LIST, list_pop_events[end]);
     object_close(&list);
 }

@@ -14,6 +14,9 @@
 #include "command/args.h"
 
 #define LIST_STEP ((uint64_t)1 << 20)
+/* Feature level from which on a list that is too large to be written anew keeps its holes, and
+ * the fences of a long hole are deleted as a span. */
+#define LIST_LEVEL_HOLES 21
 
 enum list_end { LIST_LEFT, LIST_RIGHT };
 extern const char *const list_push_events[], *const list_pop_events[]; /* by end */
@@ -27,11 +30,12 @@ struct bytes list_peek(struct object *list, enum list_end end);
 /* The same for a command_probe. */
 void list_probe(struct object *o, enum list_end end);
 /* Takes the element at an end away. */
-void list_drop(struct object *list, enum list_end end);
+void list_drop(const struct exec *x, struct object *list, enum list_end end);
 /* The same as the n-th of count, from 0: the rows of all come from the store by one walk. */
-void list_drop_nth(struct object *list, enum list_end end, uint64_t n, uint64_t count);
+void list_drop_nth(const struct exec *x, struct object *list, enum list_end end, uint64_t n,
+                   uint64_t count);
 /* Or count of them, but not all. */
-void list_drop_some(struct object *list, enum list_end end, uint64_t count);
+void list_drop_some(const struct exec *x, struct object *list, enum list_end end, uint64_t count);
 
 /* The index that counts from the end if it is negative; false: outside. */
 bool list_index(const struct object *list, int64_t number, uint64_t *index);
@@ -54,8 +58,9 @@ void list_mend(struct exec *x, struct object *list);
 
 /* An element was put within the ends, or taken away. */
 void list_fences_count(struct object *list, uint64_t position, bool more);
-/* From position from up to, not including, to is no longer within the ends. */
-void list_fences_cut(struct object *list, uint64_t from, uint64_t to);
+/* From position from up to, not including, to is no longer within the ends; no element
+ * lies there. */
+void list_fences_cut(const struct exec *x, struct object *list, uint64_t from, uint64_t to);
 void list_fences_clear(struct object *list);
 /* The position of the element at index, of a list from position first to last. */
 uint64_t list_fences_find(struct object *list, uint64_t first, uint64_t last, uint64_t index);

@@ -16,6 +16,7 @@
 #include "base/panic.h"
 #include "command/forms.h"
 #include "command/list.h"
+#include "keyspace/object_span.h"
 
 #define LEVELS LIST_FENCE_LEVELS
 #define KEY_SIZE 9
@@ -69,12 +70,29 @@ static uint64_t block_end(uint8_t level, uint64_t block, uint64_t end)
     return last >= end ? end : last + 1;
 }
 
-void list_fences_cut(struct object *list, uint64_t from, uint64_t to)
+/* Deletes the rows of the whole blocks from start on, if they are enough for a span: having no
+ * element, each has one. Returns where they end; else start. */
+static uint64_t cut_whole(struct object *list, uint8_t level, uint64_t start, uint64_t to)
+{
+    const uint64_t block = start >> shifts[level], count = (to >> shifts[level]) - block;
+    if (block << shifts[level] != start || !object_takes_span(list, count))
+        return start;
+    uint8_t first[KEY_SIZE], last[KEY_SIZE];
+    const struct object_span span = {SPACE_FENCE, key_of(first, level, block),
+                                     key_of(last, level, block + count - 1), count,
+                                     count * (KEY_SIZE + sizeof(uint64_t))};
+    object_del_span(list, &span);
+    return (block + count) << shifts[level];
+}
+
+void list_fences_cut(const struct exec *x, struct object *list, uint64_t from, uint64_t to)
 {
     if (object_is_packed(list) || points_between(from, to) == 0)
         return;
     for (uint8_t level = 0; level < LEVELS; level++)
         for (uint64_t start = from; start < to;) {
+            if (x->level >= LIST_LEVEL_HOLES)
+                start = cut_whole(list, level, start, to);
             const uint64_t block = start >> shifts[level], end = block_end(level, block, to);
             const uint64_t points = points_between(start, end);
             if (points > 0)

@@ -20,7 +20,7 @@ static void push_moved(struct exec *x, struct object *list, enum list_end to, st
 static void rotate(struct exec *x, struct object *list, enum list_end from, enum list_end to)
 {
     const struct bytes value = arena_copy(x->arena, list_peek(list, from));
-    list_drop(list, from);
+    list_drop(x, list, from);
     list_push(x, list, to, value);
     patch_add(x, list, "LMOVE %k %k %b %b", from == LIST_LEFT ? BYTES("LEFT") : BYTES("RIGHT"),
               to == LIST_LEFT ? BYTES("LEFT") : BYTES("RIGHT"));
@@ -38,7 +38,7 @@ static void move_to(struct exec *x, struct object *source, enum list_end from, e
     const struct bytes value = arena_copy(x->arena, list_peek(source, from));
     push_moved(x, &target, to, value);
     changed(x, &target, EVENT_LIST, list_push_events[to]);
-    list_drop(source, from);
+    list_drop(x, source, from);
     changed(x, source, EVENT_LIST, list_pop_events[from]);
     object_close(&target);
     reply_bulk(x, value);
@@ -145,7 +145,7 @@ static struct bytes *take_block(struct exec *x, struct object *source, const str
     struct bytes *block = arena_alloc(x->arena, count * sizeof(*block));
     for (uint64_t i = 0; i < count && !room_stops(x); i++) {
         block[turns ? count - 1 - i : i] = room_copy(x, list_peek(source, m->from));
-        list_drop_nth(source, m->from, i, count);
+        list_drop_nth(x, source, m->from, i, count);
     }
     return block;
 }

@@ -15,6 +15,7 @@
 #define WALKED_MAX 64 /* elements from an end that are counted one by one */
 #define SPARSE_MAX 64 /* times as many grid points as elements; then all get new positions, */
 #define SPARSE_MIN 4096 /* if there are as many points */
+#define ROW_PRICE_MAX 64 /* of a request's room, for a row beside its value */
 
 struct ends {
     uint64_t first, last;
@@ -251,7 +252,7 @@ static void read_ahead(struct object *list, enum list_end end)
                       end == LIST_LEFT ? FORWARD : BACKWARD, 0);
 }
 
-void list_drop(struct object *list, enum list_end end)
+void list_drop(const struct exec *x, struct object *list, enum list_end end)
 {
     const struct ends old = ends_of(list);
     struct ends e = old;
@@ -266,19 +267,20 @@ void list_drop(struct object *list, enum list_end end)
         e.last -= end == LIST_RIGHT ? LIST_STEP : 0;
     } else if (end == LIST_LEFT) {
         e.first = position_from(list, e.first, FORWARD);
-        list_fences_cut(list, dropped + 1, e.first);
+        list_fences_cut(x, list, dropped + 1, e.first);
     } else {
         e.last = position_from(list, e.last, BACKWARD);
-        list_fences_cut(list, e.last + 1, dropped);
+        list_fences_cut(x, list, e.last + 1, dropped);
     }
     set_ends(list, e);
     read_ahead(list, end);
 }
 
 /* The first one says nothing of the others: a reader may have brought it alone. */
-void list_drop_nth(struct object *list, enum list_end end, uint64_t n, uint64_t count)
+void list_drop_nth(const struct exec *x, struct object *list, enum list_end end, uint64_t n,
+                   uint64_t count)
 {
-    list_drop(list, end);
+    list_drop(x, list, end);
     if (n > 0)
         return;
     const struct ends e = ends_of(list);
@@ -289,7 +291,7 @@ void list_drop_nth(struct object *list, enum list_end end, uint64_t n, uint64_t 
 }
 
 /* The walk is for the sizes of the elements, and for the fences of a list with holes. */
-static void drop_span(struct object *list, enum list_end end, uint64_t count)
+static void drop_span(const struct exec *x, struct object *list, enum list_end end, uint64_t count)
 {
     struct ends e = ends_of(list);
     struct object_cursor cursor;
@@ -311,7 +313,7 @@ static void drop_span(struct object *list, enum list_end end, uint64_t count)
             continue;
         if (!is_on_grid(dropped))
             list_fences_count(list, dropped, false);
-        list_fences_cut(list, MIN(dropped, *edge) + 1, MAX(dropped, *edge));
+        list_fences_cut(x, list, MIN(dropped, *edge) + 1, MAX(dropped, *edge));
     }
     CHECK(is_there);
     object_cursor_close(&cursor);
@@ -324,15 +326,24 @@ static void drop_span(struct object *list, enum list_end end, uint64_t count)
     read_ahead(list, end);
 }
 
-void list_drop_some(struct object *list, enum list_end end, uint64_t count)
+void list_drop_some(const struct exec *x, struct object *list, enum list_end end, uint64_t count)
 {
     CHECK(count < object_count(list));
     if (object_takes_span(list, count)) {
-        drop_span(list, end, count);
+        drop_span(x, list, end, count);
         return;
     }
     for (uint64_t i = 0; i < count; i++)
-        list_drop_nth(list, end, i, count);
+        list_drop_nth(x, list, end, i, count);
+}
+
+/* Whether renumber() leaves most of the request's room. Values are copied, deleted and written;
+ * there is less than one fence for 8 points. */
+static bool may_renumber(const struct exec *x, const struct object *list, uint64_t points)
+{
+    const uint64_t rows = 2 * object_count(list) + points / 8;
+    return x->level < LIST_LEVEL_HOLES ||
+           3 * list->size_bytes + rows * ROW_PRICE_MAX <= room_left(x) / 2;
 }
 
 void list_mend(struct exec *x, struct object *list)
@@ -343,11 +354,12 @@ void list_mend(struct exec *x, struct object *list)
     CHECK(list->fields[REGULAR] == 0 || is_on_grid(old.first));
     const struct ends e = {position_from(list, old.first, FORWARD),
                            position_from(list, old.last, BACKWARD), false};
-    list_fences_cut(list, old.first, e.first);
-    list_fences_cut(list, e.last + 1, old.last + 1);
+    list_fences_cut(x, list, old.first, e.first);
+    list_fences_cut(x, list, e.last + 1, old.last + 1);
     set_ends(list, e);
     const uint64_t points = (e.last - e.first) / LIST_STEP;
-    if (points > SPARSE_MIN && points / SPARSE_MAX > object_count(list) && !room_stops(x))
+    if (points > SPARSE_MIN && points / SPARSE_MAX > object_count(list) &&
+        may_renumber(x, list, points))
         renumber(x, list);
 }
 

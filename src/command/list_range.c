@@ -65,8 +65,8 @@ static void trim(struct exec *x, struct object *list, uint64_t from, uint64_t ke
         keep_by_copy(x, list, from, kept);
         return;
     }
-    list_drop_some(list, LIST_LEFT, from);
-    list_drop_some(list, LIST_RIGHT, removed - from);
+    list_drop_some(x, list, LIST_LEFT, from);
+    list_drop_some(x, list, LIST_RIGHT, removed - from);
 }
 
 /* LTRIM key start stop: keeps only these */

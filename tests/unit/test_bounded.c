@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "command/list.h"
 #include "command/room.h"
 #include "machine_world.h"
 
@@ -333,6 +334,13 @@ static const char *both_exec(struct pair *p, const char *const *texts)
     return reply;
 }
 
+static const char *run_script(struct world *w, const char *script)
+{
+    const struct bytes args[] = {BYTES("EVAL"), bytes_from_string(script), BYTES("0")};
+    const struct request eval = {.kind = REQ_COMMAND, .args = args, .arg_count = 3};
+    return apply_request_of(w, &eval);
+}
+
 /* Keys of 20000 elements, of which about a tenth fit. */
 static void fill_long(struct pair *p)
 {
@@ -346,9 +354,7 @@ static void fill_long(struct pair *p)
     for (size_t i = 0; i < ARRAY_COUNT(adds); i++) {
         snprintf(script, sizeof(script),
                  "for i=1,20000 do local v=i..string.rep('x',300) %s end", adds[i]);
-        const struct bytes args[] = {BYTES("EVAL"), bytes_from_string(script), BYTES("0")};
-        const struct request eval = {.kind = REQ_COMMAND, .args = args, .arg_count = 3};
-        assert_string_equal(apply_request_of(&p->here, &eval), "$-1\r\n");
+        assert_string_equal(run_script(&p->here, script), "$-1\r\n");
     }
     run(&p->here, "XGROUP CREATE s new 0");
     run(&p->here, "XGROUP CREATE s old 0");
@@ -396,6 +402,25 @@ static void work_ends_with_the_room(void **state)
     }
     pair_clear(&older);
     pair_clear(&newer);
+}
+
+/* Jobs come and are acknowledged behind 2 MB of others that stay. */
+static void a_list_larger_than_the_room_keeps_its_holes(void **state)
+{
+    (void)state;
+    struct pair p;
+    struct world *w = &p.here;
+    pair_init(&p, LIST_LEVEL_HOLES);
+    run(w, "RPUSH list job");
+    for (int i = 0; i < 100; i++)
+        assert_string_equal(run_script(w, "for i=1,400 do redis.call('rpush','list','job') "
+                                          "redis.call('lrem','list',1,'job') end"), "$-1\r\n");
+    assert_string_equal(run(w, "LINDEX list 64"), "$3\r\njob\r\n");
+    const uint64_t before = keyspace_touched(w->k);
+    assert_string_equal(run(w, "RPOP list"), "$3\r\njob\r\n");
+    assert_in_range(keyspace_touched(w->k) - before, 1, 500); /* of 2500 fences */
+    assert_string_equal(run(w, "LLEN list"), ":64\r\n");
+    pair_clear(&p);
 }
 
 static void from_level_19_on_only_the_origin_reads_large_keys(void **state)
@@ -462,6 +487,7 @@ int main(void)
         cmocka_unit_test(requests_of_an_entry_share_its_room),
         cmocka_unit_test(below_level_4_nothing_is_refused),
         cmocka_unit_test(work_ends_with_the_room),
+        cmocka_unit_test(a_list_larger_than_the_room_keeps_its_holes),
         cmocka_unit_test(from_level_19_on_only_the_origin_reads_large_keys),
         cmocka_unit_test(what_the_origin_reads_is_bounded_and_changes_nothing),
         cmocka_unit_test(scripts_read_no_more_than_fits),
