@@ -29,6 +29,7 @@ struct settings;
 #define RDB_LEVEL_NEWER 4 /* and read payloads of any version whose type they know */
 #define RDB_LEVEL_ARRAY 6
 #define RDB_LEVEL_APPEND 11 /* RESTORE ... APPEND */
+#define RDB_LEVEL_NO_ZERO_ID 21 /* a stream's node that begins at 0-0 is refused */
 #define RDB_FOOTER_SIZE 10
 
 struct rdb_limits {

@@ -219,8 +219,10 @@ static bool read_node(struct rdb_source *source)
         return false;
     struct stream_node node = {.first = stream_id_decode(key)};
     struct node_source n = {.source = source, .node = &node};
-    if (!rdb_corrupt_unless(source, s->node_count == 0 ||
-                            stream_id_compare(node.first, s->nodes[s->node_count - 1].last) > 0))
+    const struct stream_id before =
+        s->node_count == 0 ? STREAM_ID_MIN : s->nodes[s->node_count - 1].last;
+    const bool takes_any = s->node_count == 0 && source->limits->level < RDB_LEVEL_NO_ZERO_ID;
+    if (!rdb_corrupt_unless(source, takes_any || stream_id_compare(node.first, before) > 0))
         return false;
     blob_open(&n.blob, BLOB_LISTPACK, listpack);
     if (!read_listpack(&n))
