@@ -20,6 +20,11 @@ static bool is_name(struct bytes name)
     return true;
 }
 
+static void reply_too_large(struct exec *x)
+{
+    reply_errorf(x, "ERR a user may have %zu bytes of rules", ACL_USER_BYTES_MAX);
+}
+
 /* Takes u. What is too large for a row is refused. */
 static void store(struct exec *x, struct acl_user *u)
 {
@@ -32,8 +37,17 @@ static void store(struct exec *x, struct acl_user *u)
         reply_ok(x);
         return;
     }
-    reply_errorf(x, "ERR a user may have %zu bytes of rules", ACL_USER_BYTES_MAX);
+    reply_too_large(x);
     acl_user_free(u);
+}
+
+/* Asked before they are applied, which takes some kinds of rules the square of their number. */
+static bool are_too_many(const struct exec *x)
+{
+    size_t bytes = 0;
+    for (uint32_t i = 3; i < x->arg_count; i++)
+        bytes += x->args[i].size;
+    return x->level >= ACL_LEVEL_RULE_BYTES && bytes > ACL_USER_BYTES_MAX;
 }
 
 /* ACL SETUSER name [rule ...] */
@@ -49,6 +63,10 @@ static void setuser(struct exec *x)
     if (name.size > ACL_NAME_MAX || (old == NULL && acl_count(x->acl) >= ACL_USERS_MAX)) {
         reply_errorf(x, "ERR there may be %d users, with names of at most %d bytes", ACL_USERS_MAX,
                      ACL_NAME_MAX);
+        return;
+    }
+    if (are_too_many(x)) {
+        reply_too_large(x);
         return;
     }
     struct buf text = {0};

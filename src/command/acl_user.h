@@ -30,6 +30,7 @@
 #define ACL_USERS_SETTING_SIZE 12
 #define ACL_USERS_MAX 10000
 #define ACL_USER_BYTES_MAX ((size_t)256 << 10) /* of a user's row */
+#define ACL_LEVEL_RULE_BYTES 21 /* feature level from which on it bounds one ACL SETUSER, too */
 #define ACL_NAME_MAX 1024
 
 struct acl_item {

@@ -382,6 +382,20 @@ static void each_of_many_patterns_and_passwords_is_kept_once(void **state)
     acl_user_free(u);
 }
 
+static void more_rules_than_a_user_may_have_are_not_looked_at(void **state)
+{
+    (void)state;
+    static struct bytes args[ACL_USER_BYTES_MAX / 4];
+    struct world w;
+    for (size_t i = 0; i < ARRAY_COUNT(args); i++)
+        args[i] = i == 0 ? BYTES("acl") : i == 1 ? BYTES("setuser") : BYTES("+select|0");
+    world_open(&w, 1 << 20);
+    assert_true(bytes_has_prefix(world_run(&w, args, ARRAY_COUNT(args)), BYTES("-ERR a user may")));
+    w.level = ACL_LEVEL_RULE_BYTES - 1;
+    assert_true(bytes_equal(world_run(&w, args, ARRAY_COUNT(args)), BYTES("+OK\r\n")));
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -396,6 +410,7 @@ int main(void)
         cmocka_unit_test(a_table_follows_the_rows),
         cmocka_unit_test(a_password_opens_and_others_do_not),
         cmocka_unit_test(each_of_many_patterns_and_passwords_is_kept_once),
+        cmocka_unit_test(more_rules_than_a_user_may_have_are_not_looked_at),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
