@@ -150,6 +150,7 @@ struct command {
     uint32_t level;            /* feature level from which on it is there; 0: always */
     uint8_t makes_much;        /* with so many arguments or more it can make much of little: in
                                   apply it is taken back if that is too much (room.h). 0: never */
+    uint8_t much_level;        /* feature level below which makes_much does not count */
     uint32_t more_level;       /* below it, it takes exactly -arity arguments */
     uint32_t acl;              /* ACL categories beyond those that follow from flags */
     struct key_spec keys[KEY_SPECS_MAX]; /* up to the first without flags */

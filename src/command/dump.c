@@ -337,6 +337,7 @@ const struct command dump_commands[] = {
      .keys = {KEY(1, KEY_OW | KEY_UPDATE)},
      .acl = ACL_KEYSPACE | ACL_DANGEROUS, .group = "server", .since = "3.0.0",
      .complexity = "O(N)",
+     .makes_much = 1, .much_level = 21,
      .summary = "RESTORE as sent during a move of slots."},
     {.name = NULL},
 };

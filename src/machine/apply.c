@@ -88,7 +88,8 @@ static void run_found(struct machine *m, struct exec *x, const struct request *r
 static bool may_make_much(const struct exec *x)
 {
     const struct command *c = x->command;
-    return (c->flags & CMD_MACHINE) != 0 || (c->makes_much > 0 && x->arg_count >= c->makes_much);
+    return (c->flags & CMD_MACHINE) != 0 ||
+           (c->makes_much > 0 && x->arg_count >= c->makes_much && x->level >= c->much_level);
 }
 
 void exec_command(struct machine *m, struct exec *x, const struct request *r)

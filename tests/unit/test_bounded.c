@@ -126,6 +126,28 @@ static void commands_over_their_room_leave_nothing(void **state)
     pair_clear(&p);
 }
 
+static const char *restore_list_by(struct world *w, const char *command)
+{
+    char *end;
+    const size_t size = strtoul(read_now(w, "DUMP list") + 1, &end, 10);
+    const struct bytes args[] = {bytes_from_string(command), BYTES("to"), BYTES("0"),
+                                 bytes_of(end + 2, size), BYTES("REPLACE")};
+    const struct request r = {.kind = REQ_COMMAND, .args = args, .arg_count = ARRAY_COUNT(args)};
+    return apply_request_of(w, &r);
+}
+
+static void a_payload_that_unpacks_to_much_is_refused_by_either_name(void **state)
+{
+    (void)state;
+    struct pair p;
+    pair_init(&p, 20);
+    assert_non_null(strstr(restore_list_by(&p.here, "RESTORE"), REFUSAL));
+    assert_string_equal(restore_list_by(&p.here, "RESTORE-ASKING"), "+OK\r\n");
+    world_raise_level(&p.here, 21);
+    assert_non_null(strstr(restore_list_by(&p.here, "RESTORE-ASKING"), REFUSAL));
+    pair_clear(&p);
+}
+
 /* What a transaction has done before goes with it; what it reads counts as well. */
 static const char *const in_exec[] = {
     "GET big", "MGET big1 big1 big1 big1", "LRANGE list 0 -1", "SMEMBERS set", "HGETALL hash",
@@ -487,6 +509,7 @@ int main(void)
         cmocka_unit_test(requests_of_an_entry_share_its_room),
         cmocka_unit_test(below_level_4_nothing_is_refused),
         cmocka_unit_test(work_ends_with_the_room),
+        cmocka_unit_test(a_payload_that_unpacks_to_much_is_refused_by_either_name),
         cmocka_unit_test(a_list_larger_than_the_room_keeps_its_holes),
         cmocka_unit_test(from_level_19_on_only_the_origin_reads_large_keys),
         cmocka_unit_test(what_the_origin_reads_is_bounded_and_changes_nothing),
