@@ -131,6 +131,11 @@ static bool is_due(const struct consensus *c)
            period_of(c, wall_s(c), interval_s) != period_of(c, s->period_s, interval_s);
 }
 
+static bool has_files(const struct consensus *c)
+{
+    return c->o.state != NULL && c->o.disk != NULL;
+}
+
 /* NULL, or why none may begin or go on. */
 static const char *hindrance(const struct consensus *c)
 {
@@ -144,8 +149,7 @@ static const char *hindrance(const struct consensus *c)
         return NULL;
     struct raft_status at;
     raft_status(c->raft, &at);
-    return c->o.state == NULL || c->applied_index == 0 || at.state_lost ? "this node has no state"
-                                                                        : NULL;
+    return has_files(c) && c->applied_index > 0 && !at.state_lost ? NULL : "this node has no state";
 }
 
 /* --- the turns -------------------------------------------------------------------------------- */
@@ -169,7 +173,7 @@ void scrub_open(struct consensus *c)
     struct error e;
     consensus_set_scrub(c, c->o.scrub);
     s->rests_from_us = c->now_us;
-    const enum status status = c->o.state == NULL ? STATUS_NOT_FOUND : record_read(c, &s->last, &e);
+    const enum status status = has_files(c) ? record_read(c, &s->last, &e) : STATUS_NOT_FOUND;
     s->period_s = status == STATUS_NOT_FOUND ? wall_s(c) : s->last.ended_s;
     if (status != STATUS_OK && status != STATUS_NOT_FOUND)
         log_warn("scrub", "the result of the last one is unknown", "error=\"%s\"", e.text);
