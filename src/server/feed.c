@@ -431,17 +431,17 @@ void feed_acknowledged(struct conn *c, uint64_t offset)
     c->feed->heard_us = c->server->now_us;
 }
 
+static void release_key(struct dict_node *node)
+{
+    free(container_of(node, struct changed_key, node));
+}
+
 void feed_free(struct feed *f)
 {
     if (f == NULL)
         return;
     queue_remove(&f->node);
-    struct dict_node *node = dict_first(&f->keys), *next;
-    for (; node != NULL; node = next) {
-        next = dict_next(&f->keys, node);
-        forget(f, node);
-    }
-    dict_clear(&f->keys);
+    litter_take(&f->conn->server->litter, &f->keys, release_key);
     buf_clear(&f->patches);
     buf_clear(&f->functions);
     free(f);

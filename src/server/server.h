@@ -32,6 +32,7 @@
 #include "server/key_changes.h"
 #include "server/latency.h"
 #include "server/lines.h"
+#include "server/litter.h"
 #include "server/migrate.h"
 #include "server/pubsub.h"
 #include "server/run.h"
@@ -141,6 +142,7 @@ struct server {
     struct pubsub pubsub;
     struct http_book http_book;
     struct tracking tracking;
+    struct litter litter;
     struct slot *running;        /* of the local command that runs; NULL inside an entry */
     struct queue pendings;
     uint64_t pendings_due_us; /* before that none needs a look; 0 after any change of them */

@@ -84,7 +84,8 @@ void server_clear(struct server *s)
     slots_free(s);
     pubsub_clear(&s->pubsub);
     pubsub_clear(&s->sentinel.pubsub);
-    tracking_clear(&s->tracking);
+    tracking_clear(s);
+    litter_clear(&s->litter);
     for (int log = 0; log < COMMAND_LOGS; log++)
         slowlog_clear(&s->command_logs[log]);
     hot_keys_clear(&s->hot_keys);

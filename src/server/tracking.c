@@ -66,28 +66,30 @@ void tracker_init(struct tracker *t)
     queue_init(&t->prefixes);
 }
 
-static void key_free(struct tracking *t, struct tracked_key *key)
+static void release_key(struct dict_node *node)
 {
-    dict_remove(&t->keys, &key->node);
-    t->items -= key->count;
+    struct tracked_key *key = container_of(node, struct tracked_key, node);
     free(key->ids);
     free(key);
 }
 
-static void forget_keys(struct tracking *t)
+static void key_free(struct tracking *t, struct tracked_key *key)
 {
-    struct dict_node *node = dict_first(&t->keys), *next;
-    for (; node != NULL; node = next) {
-        next = dict_next(&t->keys, node);
-        key_free(t, container_of(node, struct tracked_key, node));
-    }
-    dict_clear(&t->keys);
+    dict_remove(&t->keys, &key->node);
+    t->items -= key->count;
+    release_key(&key->node);
 }
 
-void tracking_clear(struct tracking *t)
+static void forget_keys(struct server *s)
 {
-    prefix_index_clear(&t->prefixes);
-    forget_keys(t);
+    litter_take(&s->litter, &s->tracking.keys, release_key);
+    s->tracking.items = 0;
+}
+
+void tracking_clear(struct server *s)
+{
+    prefix_index_clear(&s->tracking.prefixes);
+    forget_keys(s);
 }
 
 /* --- on and off ------------------------------------------------------------------------------- */
@@ -408,7 +410,7 @@ void tracking_read(struct conn *c, const struct bytes *key)
 
 void tracking_flushed(struct server *s)
 {
-    forget_keys(&s->tracking); /* also what those read who track no more */
+    forget_keys(s); /* also what those read who track no more */
     const struct queue_node *node = s->tracking.clients == 0 ? NULL : queue_first(&s->conns);
     for (; node != NULL; node = queue_next(&s->conns, node)) {
         struct conn *c = container_of(node, struct conn, node);

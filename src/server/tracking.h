@@ -51,7 +51,7 @@ struct tracking_options {
 };
 
 void tracking_init(struct tracking *t);
-void tracking_clear(struct tracking *t); /* no client tracks any more */
+void tracking_clear(struct server *s); /* no client tracks any more */
 void tracker_init(struct tracker *t);
 
 /* The prefixes overlap neither each other nor those of c. false: there are too many. */

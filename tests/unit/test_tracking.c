@@ -193,6 +193,30 @@ static void a_flush_forgets_what_nobody_tracks_any_more(void **state)
     assert_string_equal(received(w), "");
 }
 
+static void a_large_table_is_forgotten_at_once_and_freed_in_slices(void **state)
+{
+    struct world *w = *state;
+    struct server *s = w->server;
+    start(w, "");
+    for (uint32_t i = 0; i < 4 * LITTER_NODES_PER_TURN; i++) {
+        const struct bytes key = bytes_of(&i, sizeof(i));
+        tracking_read(w->conn, &key);
+    }
+    run_read(w, w->conn);
+    tracking_flushed(s);
+    assert_int_equal(s->tracking.keys.count, 0);
+    assert_int_equal(s->tracking.items, 0);
+    received(w);
+    change(w, NULL, "k");
+    assert_string_equal(received(w), "");
+    run_read(w, w->conn);
+    for (int i = 0; i < 3; i++)
+        assert_true(litter_turn(&s->litter));
+    assert_false(litter_turn(&s->litter));
+    change(w, NULL, "k");
+    assert_string_equal(received(w), INVALIDATE_K);
+}
+
 static void redirected_invalidations_reach_a_subscriber_of_resp2(void **state)
 {
     struct world *w = *state;
@@ -430,6 +454,7 @@ int main(void)
         TEST(own_changes_are_told_unless_noloop),
         TEST(caching_is_of_the_next_command_alone),
         TEST(a_flush_forgets_what_nobody_tracks_any_more),
+        TEST(a_large_table_is_forgotten_at_once_and_freed_in_slices),
         TEST(redirected_invalidations_reach_a_subscriber_of_resp2),
         TEST(broadcast_tells_all_keys_of_a_turn_together),
         TEST(keys_beyond_the_limit_are_forgotten_and_told),
