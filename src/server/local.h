@@ -17,7 +17,7 @@ extern const size_t local_row_count;
 /* Runs x->command here. */
 void local_execute(struct server *s, struct conn *c, struct exec *x);
 
-/* finish() with a fresh server.consensus; inside EXEC with the last one. */
+/* finish() with a fresh server.consensus; inside EXEC with the last one (pending_cron). */
 void local_with_status(struct server *s, struct conn *c, struct exec *x, local_run *finish);
 /* A command that cannot wait inside EXEC says so and returns true. */
 bool local_refuse_in_exec(struct exec *x);

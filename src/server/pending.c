@@ -9,6 +9,7 @@
 #include "server/feed.h"
 #include "server/node.h"
 
+#define STATUS_AGE_US 1000000
 #define LOOK_US 10000       /* between two looks at what wakes nobody */
 #define WAIT_ASK_US_MIN 100 /* WAIT asks again after that, */
 #define WAIT_ASK_SHARE 4    /* and this part of the time that it has waited */
@@ -113,6 +114,18 @@ bool pending_call(struct server *s, void (*call)(struct server *s, void *context
         return true;
     pending_free(p);
     return false;
+}
+
+static void status_came(struct server *s, void *context)
+{
+    (void)context;
+    s->consensus_due_us = s->now_us + STATUS_AGE_US;
+}
+
+void pending_cron(struct server *s)
+{
+    if (s->now_us >= s->consensus_due_us && pending_call(s, status_came, NULL))
+        s->consensus_due_us = UINT64_MAX;
 }
 
 void pending_cancel(struct pending *p)

@@ -57,6 +57,8 @@ struct pending *pending_new(struct server *s, struct exec *x, enum pending_kind 
 /* For one that is no connection: call(context) once server.consensus is fresh, in a later turn,
  * unless the server ends before. false: no room, or no cluster yet. */
 bool pending_call(struct server *s, void (*call)(struct server *s, void *context), void *context);
+/* Keeps server.consensus about a second old at most, for those who cannot wait for a fresh one. */
+void pending_cron(struct server *s);
 /* Its connection is gone. */
 void pending_cancel(struct pending *p);
 /* CLIENT UNBLOCK of one that waits (PENDING_WAIT): as if the time were over, or with an error. */

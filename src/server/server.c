@@ -335,6 +335,7 @@ static void cron(struct server *s)
         uses_cron(s);
         keyspace_count_sizes(shard_keyspace(s->shard), SIZES_PER_CRON);
     }
+    pending_cron(s);
     pubsub_cron(s);
     tracking_cron(s);
     server_shared_id(s, s->shared_id);

@@ -106,7 +106,8 @@ struct server {
     struct acl_log acl_log;
     struct guesses guesses;
     struct shard_status status;  /* as of this turn */
-    struct consensus_status consensus; /* as last told (pending.c) */
+    struct consensus_status consensus; /* as last told (pending.c); asked for every second */
+    uint64_t consensus_due_us;   /* when it is asked for next; UINT64_MAX: the answer is awaited */
 
     uint64_t now_ms, now_us;     /* of this turn: wall, boot */
     uint64_t started_ms, started_us;

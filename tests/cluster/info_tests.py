@@ -172,7 +172,24 @@ def info_tells_of_the_process_and_of_full_copies() -> None:
                 wait_for("the time of the process that followed is not told", lambda: children_s() > 0)
 
 
-TESTS = [slots_and_times_to_live_are_counted_across_a_kill,
+def a_node_that_nobody_asks_learns_of_changed_members() -> None:
+    """A transaction cannot wait for the list, and any other INFO would fetch it."""
+    with Cluster(namespaces=False) as cluster:
+        cluster.form()
+        leader, (node, gone) = cluster.leader(), cluster.followers()
+        client = Client(node.address)
+        wait_for("it does not know all", lambda: node.info("raft")["raft_voters"] == "3")
+        time.sleep(0.3)  # a node that has joined asks until it knows the leader's address
+        leader.call("RAFT", "REMOVE", gone.info("raft")["raft_node_id"])
+
+        def knows() -> bool:
+            return b"raft_voters:2" in [client.call(*line.split()) for line in ("MULTI", "INFO raft", "EXEC")][2][0]
+
+        wait_for("a transaction tells of the members of before", knows, 10)
+
+
+TESTS = [a_node_that_nobody_asks_learns_of_changed_members,
+         slots_and_times_to_live_are_counted_across_a_kill,
          codes_of_errors_that_scripts_make_up_break_no_reader,
          info_tells_of_the_process_and_of_full_copies,
          one_setting_chooses_between_the_answers_of_redis_7_0_and_later_ones,
