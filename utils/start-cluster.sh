@@ -480,8 +480,8 @@ add_node() {
     speaker_beside "$new" >/dev/null
     check_ports "$new"
     make_home "$new"
+    save_settings # before it runs: the node is known, whatever ends this
     launch "$new"
-    save_settings # a large state takes long to arrive: the node is known, whatever ends this
     join "$new"
     wait_write "$new"
     show_node "$new"

@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 
 from avow import Skipped, free_ports
+from snapshot_tests import wait_for
 
 TOP = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 SCRIPT = os.path.join(TOP, "utils", "start-cluster.sh")
@@ -168,6 +169,25 @@ def a_stranger_adds_removes_and_replaces_nodes():
         assert cli(s.port + 1, "GET", "kept") == "1"
 
 
+def a_node_is_known_though_its_addition_was_killed():
+    with Stranger(2) as s:
+        s.call("--base-port", str(s.port), "--nodes", "1")
+        deaf = os.path.join(s.top, "redis-cli")  # to the new node, so that the script waits for it
+        with open(deaf, "w") as f:
+            f.write('#!/bin/sh\n[ "$4" = %d ] || exec %s "$@"\n' % (s.port + 1, shutil.which("redis-cli")))
+        os.chmod(deaf, 0o755)
+        with subprocess.Popen([SCRIPT, "--dir", s.dir, "--add"],
+                              env={**os.environ, "PATH": s.top + ":" + os.environ["PATH"]}) as adding:
+            wait_for("it does not start", lambda: cli(s.port + 1, "PING"))
+            adding.kill()
+        try:
+            wait_for("the lock stays", lambda: "is at work" not in s.call("--stop", want=None))
+            assert not cli(s.port + 1, "PING"), "it runs on"
+        finally:
+            cli(s.port + 1, "SHUTDOWN")
+        s.call(says=["node 2", "ready"])
+
+
 def a_stranger_s_cluster_goes_over_to_tls():
     with Stranger(3) as s:
         s.call("--base-port", str(s.port))
@@ -230,4 +250,5 @@ TESTS = [a_first_node_that_lost_its_data_founds_no_second_cluster,
          a_stranger_starts_kills_stops_and_keeps_all_data, a_stranger_s_cluster_goes_over_to_tls,
          a_stranger_s_mistakes_are_explained,
          a_stranger_adds_removes_and_replaces_nodes,
+         a_node_is_known_though_its_addition_was_killed,
          nodes_die_come_back_stand_still_and_go_on_by_their_pages]
