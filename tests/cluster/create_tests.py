@@ -10,6 +10,7 @@ import tempfile
 from typing import Any, Optional
 
 from avow import SERVER, Client, free_ports
+from snapshot_tests import wait_for
 
 TOOL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../contrib/avow-cluster")
 
@@ -126,6 +127,22 @@ def any_member_is_asked_about_the_others() -> None:
         assert "says" not in installed.must("add", hosts[3], "--node", follower)  # nothing is left to do
 
 
+def a_node_that_does_not_vote_is_no_follower_in_its_own_status() -> None:
+    ports = free_ports(2)
+    first, second = ("127.0.0.1:%d" % port for port in ports)
+    with Installed(None) as installed:
+        installed.must("create", first)
+        with open(os.path.join(installed.nodes, "secret")) as f:
+            installed.must("join", second, directory=os.path.join(installed.home, "other"), given=f.read())
+
+        def roles() -> list[str]:
+            return [line.split()[3] for line in installed.must("status", "--node", second).splitlines()]
+
+        assert roles() == ["waiting"]
+        Client(("127.0.0.1", ports[0])).call("RAFT", "ADD", "127.0.0.1:%d" % (ports[1] + 10000), "LEARNER")
+        wait_for("it is not shown as a learner", lambda: roles() == ["leader", "learner"])
+
+
 def a_node_in_a_relative_directory_starts_from_anywhere() -> None:
     port, = free_ports(1)
     with Installed(None) as installed:
@@ -149,5 +166,6 @@ def a_port_that_another_program_has_is_left_to_it() -> None:
 
 
 TESTS = [a_cluster_is_made_by_one_command, a_cluster_is_made_by_an_ordinary_user,
-         any_member_is_asked_about_the_others, a_node_in_a_relative_directory_starts_from_anywhere,
+         any_member_is_asked_about_the_others,
+         a_node_that_does_not_vote_is_no_follower_in_its_own_status, a_node_in_a_relative_directory_starts_from_anywhere,
          a_port_that_another_program_has_is_left_to_it]
