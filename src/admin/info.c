@@ -507,15 +507,13 @@ static void percentiles_of(const struct command_info *info, const char *percents
 
 static void info_latencystats(struct server *s, struct buf *to)
 {
-    const struct config_row *row = config_find(BYTES("latency-tracking-info-percentiles"));
-    const char *percents = config_text(&s->config, row);
     for (size_t i = 0; s->config.latency_tracking && commands_info_at(s->commands, i) != NULL;
          i++) {
         const struct command_info *info = commands_info_at(s->commands, i);
         if (info->latency == NULL)
             continue;
         buf_printf(to, "latency_percentiles_usec_%s:", info->name);
-        percentiles_of(info, percents, to);
+        percentiles_of(info, s->config.latency_percentiles, to);
         buf_append_string(to, "\r\n");
     }
 }

@@ -385,6 +385,11 @@ bool config_check_percentiles(struct bytes value, struct buf *canonical, struct 
     return true;
 }
 
+void config_assign_percentiles(struct config *c, const char *canonical)
+{
+    c->latency_percentiles = canonical;
+}
+
 /* "nothing" keeps errors: a node that does not start must say why. */
 enum log_level config_log_level(const struct config *c)
 {

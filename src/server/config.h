@@ -123,6 +123,7 @@ struct config {
     int64_t large_reply_bytes, large_reply_max_len;
     int64_t latency_threshold_ms; /* 0 = nothing is watched */
     bool latency_tracking;
+    const char *latency_percentiles; /* numbers between blanks */
 
     char *text[CONFIG_ROWS_MAX]; /* of row n, canonical; owned */
     char *file;                  /* absolute path, NULL = none */

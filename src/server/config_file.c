@@ -305,6 +305,9 @@ static enum status apply(struct config *c, const struct bytes *words, size_t cou
         return add_initial(c, setting, words[1], e);
     struct buf value = {0}, canonical = {0};
     struct error why = {0};
+    const bool adds = strcmp(row->name, "save") == 0 && words[1].size > 0; /* save "" empties */
+    if (adds)
+        buf_printf(&value, "%s ", config_text(c, row));
     join(words + 1, count - 1, &value);
     enum status status = config_check(row, buf_bytes(&value), &canonical, &why);
     if (status == STATUS_OK)

@@ -18,6 +18,7 @@ void config_assign_permissions(struct config *c, const char *canonical);
 void config_assign_output_limits(struct config *c, const char *canonical);
 bool config_check_save(struct bytes value, struct buf *canonical, struct error *e);
 bool config_check_percentiles(struct bytes value, struct buf *canonical, struct error *e);
+void config_assign_percentiles(struct config *c, const char *canonical);
 bool config_check_shutdown(struct bytes value, struct buf *canonical, struct error *e);
 bool config_check_three_numbers(struct bytes value, struct buf *canonical, struct error *e);
 

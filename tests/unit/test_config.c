@@ -253,6 +253,23 @@ static void the_file_of_a_replica_is_taken_and_told(void **state)
     }
 }
 
+static void lines_of_save_add_up_and_percentiles_have_an_effect(void **state)
+{
+    (void)state;
+    char path[32];
+    struct config c;
+    struct error e = {0};
+    write_file(path, "save 1 2\nsave \"\"\nsave 900 1\nsave 300 10 60 10000\n"
+                     "latency-tracking-info-percentiles 90 99\n");
+    assert_int_equal(read_all(&c, &e, 1, (const char *[]){path}), STATUS_OK);
+    assert_string_equal(get(&c, "save"), "900 1 300 10 60 10000");
+    assert_string_equal(c.latency_percentiles, "90 99");
+    buf_append_u8(&c.notes, '\0');
+    assert_null(strstr((const char *)buf_data(&c.notes), "percentiles"));
+    config_clear(&c);
+    unlink(path);
+}
+
 static void errors_name_line_and_directive(void **state)
 {
     (void)state;
@@ -770,6 +787,7 @@ int main(void)
         cmocka_unit_test(what_is_no_text_is_refused_by_its_line),
         cmocka_unit_test(a_file_of_an_editor_for_windows_is_read),
         cmocka_unit_test(the_file_of_a_replica_is_taken_and_told),
+        cmocka_unit_test(lines_of_save_add_up_and_percentiles_have_an_effect),
         cmocka_unit_test(errors_name_line_and_directive),
         cmocka_unit_test(settings_that_cannot_be_are_refused),
         cmocka_unit_test(users_of_files_are_what_a_cluster_begins_with),
