@@ -38,6 +38,7 @@ struct mover {
     bool any;        /* a key was there */
     bool is_ready;   /* target is this job's */
     bool has_sent;   /* and has taken a key */
+    bool is_refused; /* by this node: the next key would fare no better, and may wait as long */
     struct buf said; /* the first thing that went wrong, as an error reply */
 };
 
@@ -58,6 +59,7 @@ __attribute__((format(printf, 2, 3))) static bool stop(struct mover *m, const ch
 /* Its own code, such as CLUSTERDOWN, would tell the client that nothing was done. */
 static void node_refused(struct mover *m, const char *error)
 {
+    m->is_refused = true;
     stop(m, m->has_sent ? "IOERR keys were sent, then this node said: %s" : "%s", error);
 }
 
@@ -390,7 +392,8 @@ static bool move_some(struct mover *m, struct key *keys, size_t count)
     bool right = outcome != FAILED;
     for (size_t i = 0; i < count && right && outcome == CHANGED; i++)
         if (keys[i].is_sent) /* one that has to stay does not keep the others */
-            right = settle(m, &keys[i]) || (m->node->err == 0 && m->target != NULL);
+            right = settle(m, &keys[i]) ||
+                    (m->node->err == 0 && !m->is_refused && m->target != NULL);
     return right;
 }
 
@@ -453,7 +456,7 @@ int mover_main(void)
         parent_take_tls(job, &m.tls);
         m.copies = *word(&m, MOVER_COPY) != '\0';
         m.replaces = *word(&m, MOVER_REPLACE) != '\0';
-        m.any = m.is_ready = m.has_sent = false;
+        m.any = m.is_ready = m.has_sent = m.is_refused = false;
         buf_reset(&m.said);
         move_all(&m);
         const struct bytes said = m.said.size > 0 ? buf_bytes(&m.said)

@@ -4,12 +4,14 @@ from __future__ import annotations
 import os
 import resource
 import signal
+import socket
 import threading
 import time
 
 from avow import Client, Cluster, Node, ReplyError
 from follow_tests import BACKLOG, is_connected, refusal, wait_until
 from import_tests import Source, contents, fill, sources
+from outage_tests import without_majority
 from shim import DELAY, READ, BadDisk
 
 MOVERS = 16  # of a node
@@ -259,6 +261,36 @@ def a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other() -> None:
         assert all(other.startswith("IOERR keys were sent, then this node said: CLUSTERDOWN") for other in others), others
 
 
+def a_lost_majority_is_waited_for_once_and_not_for_each_key() -> None:
+    keys = ["key:%d" % i for i in range(100)]
+    with Cluster(2, namespaces=False, options=["--quorum-wait-ms", "500"]) as cluster, \
+            socket.create_server(("127.0.0.1", 0)) as listener:
+        cluster.form()
+        node = cluster.leader()
+        client = Client(node.address, 20)
+        client.call("MSET", *(word for key in keys for word in (key, 1)))
+        client.send("MIGRATE", *listener.getsockname(), "", 0, 60000, "REPLACE", "KEYS", *keys)
+        with listener.accept()[0] as target:
+            def take(command: bytes, count: int) -> None:
+                came = b""
+                while came.count(command) < count:
+                    more = target.recv(1 << 16)
+                    assert more, came
+                    came += more
+
+            take(b"SELECT", 1)
+            target.sendall(b"+OK\r\n")
+            take(b"RESTORE", len(keys))
+            node.call("INCR", keys[0])  # so they go on one by one
+            target.sendall(b"+OK\r\n" * len(keys))
+            take(b"RESTORE", 1)
+            with without_majority(cluster, node):
+                target.sendall(b"+OK\r\n")
+                answer = answer_to(client)
+        assert answer.startswith("IOERR keys were sent") and "may still be here" in answer, answer
+        assert node.call("EXISTS", *keys[1:]) == len(keys) - 1
+
+
 def a_key_that_had_to_stay_does_not_fail_the_next_copy() -> None:
     with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as target:
         cluster.form()
@@ -335,4 +367,5 @@ TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_
          a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused,
          a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other, a_key_that_had_to_stay_does_not_fail_the_next_copy,
          a_key_that_is_deleted_on_its_way_is_named, a_migrate_under_way_takes_no_key_of_a_followed_server,
-         a_user_without_a_password_is_logged_in, keys_leave_a_node_at_maxmemory]
+         a_user_without_a_password_is_logged_in, keys_leave_a_node_at_maxmemory,
+         a_lost_majority_is_waited_for_once_and_not_for_each_key]
