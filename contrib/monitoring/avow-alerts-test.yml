@@ -146,6 +146,21 @@ tests:
             exp_annotations:
               summary: a does not reach node 2, though that runs
               description: Look at the network between them, at the peer ports, and at announce-host.
+  # The archive of a gets a gap; b has an old one.
+  - interval: 1m
+    input_series:
+      - {series: 'avow_archive_gaps_total{job="avow",instance="a"}', values: "0x10 1x80"}
+      - {series: 'avow_archive_gaps_total{job="avow",instance="b"}', values: "1x90"}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: AvowArchiveHasGap}
+      - eval_time: 15m
+        alertname: AvowArchiveHasGap
+        exp_alerts:
+          - exp_labels: {job: avow, instance: a, severity: warning}
+            exp_annotations:
+              summary: The archive of a has got a gap
+              description: Points in time within it are lost, unless the archive of another node has them. Make a backup. RAFT DOCTOR there names the entries.
+      - {eval_time: 80m, alertname: AvowArchiveHasGap}
   # A certificate has a week left.
   - interval: 1m
     input_series:

@@ -112,6 +112,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its archive"
           description: The log is held for a while, then the archive gets a gap. Afterwards make a backup.
+      - alert: AvowArchiveHasGap
+        expr: increase(avow_archive_gaps_total{job="avow"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} has got a gap"
+          description: Points in time within it are lost, unless the archive of another node has them. Make a backup. RAFT DOCTOR there names the entries.
       # A cache is meant to be full, as long as it has keys to evict and refuses nothing.
       - alert: AvowMemoryIsFull
         expr: >
