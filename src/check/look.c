@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "check/check.h"
 #include "check/restore_source.h"
+#include "check/speller.h"
 #include "machine/entry.h"
 #include "node/log_describe.h"
 #include "raft/types.h"
@@ -92,34 +93,51 @@ static const char *kind_name(uint8_t kind)
     return kind == RAFT_NOOP ? "noop" : kind == RAFT_CONFIG ? "config" : "data";
 }
 
-static void print_json(uint64_t index, const struct log_entry *entry)
+static void print_text(struct bytes text)
+{
+    fwrite(bytes_data(text), 1, text.size, stdout);
+}
+
+static void print_requests(struct speller *speller, struct bytes payload,
+                           void (*print)(struct bytes text), const char *between)
+{
+    struct buf text = {0};
+    speller_describe(speller, payload, &text);
+    struct bytes rest = buf_bytes(&text);
+    for (bool first = true; rest.size > 0; first = false) {
+        const uint8_t *end = memchr(rest.data, '\n', rest.size);
+        const size_t size = end == NULL ? rest.size : (size_t)(end - bytes_data(rest));
+        if (!first)
+            fputs(between, stdout);
+        print(bytes_of(rest.data, size));
+        rest = bytes_from(rest, MIN(size + 1, rest.size));
+    }
+    buf_clear(&text);
+}
+
+static void print_json(struct speller *speller, uint64_t index, const struct log_entry *entry)
 {
     struct entry_head head;
-    struct buf text = {0};
     printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64 ",\"kind\":\"%s\",\"size\":%zu", index,
            entry->term, kind_name(entry->kind), entry->payload.size);
     if (entry->kind == RAFT_DATA && entry_peek(entry->payload, &head)) {
         printf(",\"origin\":%" PRIu64 ",\"boot\":%" PRIu64 ",\"batch\":%" PRIu64
                ",\"clock_ms\":%" PRIu64 ",\"requests\":[",
                head.origin, head.boot, head.batch, head.clock_ms);
-        entry_describe(entry->payload, &text);
-        struct bytes rest = buf_bytes(&text);
-        for (bool first = true; rest.size > 0; first = false) {
-            const uint8_t *end = memchr(rest.data, '\n', rest.size);
-            const size_t size = end == NULL ? rest.size : (size_t)(end - bytes_data(rest));
-            if (!first)
-                putchar(',');
-            print_json_string(bytes_of(rest.data, size));
-            rest = bytes_from(rest, MIN(size + 1, rest.size));
-        }
+        print_requests(speller, entry->payload, print_json_string, ",");
         putchar(']');
     }
     puts("}");
-    buf_clear(&text);
 }
 
-static void print_line(uint64_t index, const struct log_entry *entry)
+static void print_line(struct speller *speller, uint64_t index, const struct log_entry *entry)
 {
+    if (entry->kind == RAFT_DATA) {
+        printf("index=%" PRIu64 " term=%" PRIu64 " ", index, entry->term);
+        print_requests(speller, entry->payload, print_text, "; ");
+        putchar('\n');
+        return;
+    }
     struct buf line = {0};
     log_describe_entry(index, entry, &line);
     printf("%.*s\n", (int)line.size, (const char *)buf_data(&line));
@@ -136,6 +154,7 @@ int check_log(struct node_dir *n, const struct log_options *options)
         return 1;
     }
     struct log_block block = {0};
+    struct speller speller = {0};
     struct error e;
     uint64_t next = MAX(options->from, first), left = options->count;
     while (next <= last && left > 0) {
@@ -143,19 +162,21 @@ int check_log(struct node_dir *n, const struct log_options *options)
         const struct log_range range = {next, end, READ_BYTES_MAX};
         if (log_store_read(n->log, &range, &block, &e) != STATUS_OK) {
             log_block_clear(&block);
+            speller_clear(&speller);
             return check_failed(&e);
         }
         for (size_t i = 0; i < block.count; i++)
-            (options->json ? print_json : print_line)(next + i, &block.entries[i]);
+            (options->json ? print_json : print_line)(&speller, next + i, &block.entries[i]);
         next += block.count;
         left -= block.count;
     }
     log_block_clear(&block);
+    speller_clear(&speller);
     return 0;
 }
 
 static enum status print_archived(struct restore_log *log, const struct log_options *options,
-                                  struct error *e)
+                                  struct speller *speller, struct error *e)
 {
     for (uint64_t left = options->count; left > 0; left--) {
         const struct segment_entry *found;
@@ -167,7 +188,7 @@ static enum status print_archived(struct restore_log *log, const struct log_opti
                         " shows the rest", index, first_behind - 1, first_behind);
         if (status != STATUS_OK)
             return status == STATUS_NOT_FOUND ? STATUS_OK : status;
-        (options->json ? print_json : print_line)(index, &found->entry);
+        (options->json ? print_json : print_line)(speller, index, &found->entry);
     }
     return STATUS_OK;
 }
@@ -176,11 +197,13 @@ int check_log_of_backup(const char *backup, const struct log_options *options)
 {
     const struct restore_options wanted = {.backup = backup, .archive = options->archive};
     struct restore_source source;
+    struct speller speller = {0};
     struct error e;
     enum status status = restore_source_open(&source, &wanted, &e);
     restore_log_seek(&source.log, options->from > 0 ? options->from : source.manifest.index + 1);
     if (status == STATUS_OK)
-        status = print_archived(&source.log, options, &e);
+        status = print_archived(&source.log, options, &speller, &e);
+    speller_clear(&speller);
     restore_source_close(&source);
     return status == STATUS_OK ? 0 : check_failed(&e);
 }

@@ -342,6 +342,27 @@ def any_point_is_restored():
         assert points[1][0] <= hole < points[2][0]
 
 
+def a_mistake_is_found_anywhere_in_a_transaction():
+    """Also in one that takes several entries."""
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        client = Client(node.address)
+        for value, mistake in (("v", "FLUSHDB"), ("v" * (3 << 20), "FLUSHALL")):
+            for words in (["MULTI"], *(["SET", i, "v"] for i in range(20)), ["SET", "k", value], ["AUTH", "hidden"], [mistake], ["EXEC"]):
+                client.send(*words)
+            assert [client.receive() for _ in range(24)][-1] == b"QUEUED"
+            with contextlib.suppress(ReplyError):
+                client.receive()
+        assert node.terminate() == 0
+        text = check("log", node.home)
+        assert re.search(r"index=\d+ .*EXEC SET 0 v; SET 1 v; .*; SET k v; .*FLUSHDB$", text, re.M), text
+        assert re.search(r"index=\d+ .*; SET 19 v; SET \.\.\.\(\d+ bytes\); .*FLUSHALL$", text, re.M), text
+        assert "hidden" not in text
+        entries = [json.loads(line) for line in check("log", node.home, "--json").splitlines()]
+        assert sum(request.endswith(("FLUSHDB", "FLUSHALL")) for entry in entries for request in entry.get("requests", [])) == 2
+
+
 def a_snapshot_calls_a_backup_off():
     with Cluster(namespaces=False, options=["--flush-interval", "1", "--log-keep", "1mb", "--backup-rate", "1mb"]) as cluster:
         cluster.form()
@@ -531,4 +552,5 @@ def a_backup_that_hangs_does_not_keep_a_snapshot_out():
 TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_backups_and_restores,
          a_snapshot_calls_a_backup_off, any_point_is_restored, a_node_that_is_stopped_archives_the_rest,
          an_archive_that_cannot_be_written_is_told, a_time_at_which_the_archive_failed_is_restored,
-         a_disk_for_backups_that_hangs_holds_up_nothing_else, a_backup_that_hangs_does_not_keep_a_snapshot_out]
+         a_disk_for_backups_that_hangs_holds_up_nothing_else, a_backup_that_hangs_does_not_keep_a_snapshot_out,
+         a_mistake_is_found_anywhere_in_a_transaction]
