@@ -134,6 +134,26 @@ void exec_command(struct machine *m, struct exec *x, const struct request *r)
         bounded_end(m, x, &begun);
 }
 
+/* Each has a room of its own, since one element may go to thousands of groups. But no entry ends
+ * between them: so each refusal halves the room of the others, which bounds the work in vain. */
+void exec_waiter(struct run *run, struct exec *x, const struct request *r)
+{
+    struct machine *m = run->machine;
+    struct bounded begun;
+    bool is_bounded = x->level >= FEATURE_LEVEL_WAITERS_BOUNDED && may_make_much(x);
+    if (is_bounded) {
+        const uint64_t all = x->settings->apply_bytes_max;
+        m->room_taken = all - (all >> MIN(run->waiters_refused, 63));
+        is_bounded = bounded_begin(m, x, r, &begun);
+    }
+    command_execute(x);
+    tell_expired(x);
+    if (is_bounded && !bounded_end(m, x, &begun)) {
+        x->block->waits = false;
+        run->waiters_refused++;
+    }
+}
+
 static uint64_t long_rows_of(const struct run *run)
 {
     const struct machine_options *o = &run->machine->options;

@@ -2,7 +2,7 @@
  * or not at all.
  *
  *   exec_command, transaction_exec -> bounded_begin: savepoint, the host hears nothing yet
- *                                     the commands, charged for what they make
+ *   and exec_waiter                   the commands, charged for what they make
  *                                     bounded_end: told, or rolled back and an error
  *
  * EXEC, scripts and commands with makes_much run so, from feature level 4 on. Their room is
@@ -104,7 +104,7 @@ bool bounded_begin(struct machine *m, struct exec *x, const struct request *r,
     return true;
 }
 
-void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun)
+bool bounded_end(struct machine *m, struct exec *x, const struct bounded *begun)
 {
     const bool is_over = room_is_over(x);
     x->made_max = 0;
@@ -117,7 +117,7 @@ void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun)
         m->made_bytes += made;
         keyspace_savepoint_end(m->keyspace);
         effects_tell(&m->effects, x);
-        return;
+        return true;
     }
     m->entry_made += FULL_BYTES_MAX; /* it has taken its time */
     keyspace_savepoint_roll_back(m->keyspace);
@@ -127,6 +127,7 @@ void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun)
     if (x->reply.out != NULL)
         buf_truncate(x->reply.out, begun->reply_size);
     reply_over_room(x);
+    return false;
 }
 
 void reply_over_room(struct exec *x)

@@ -168,6 +168,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_SCRIPTS_RETIRED 21 /* their room is apart from that of known ones */
 #define FEATURE_LEVEL_FUNCTIONS_MOVE 21 /* between the libraries of one FUNCTION RESTORE */
 #define FEATURE_LEVEL_RAW_GLOBALS 21 /* rawget(_G, ...), getmetatable('').__index, cjson.new() */
+#define FEATURE_LEVEL_WAITERS_BOUNDED 21 /* bounded.c, also when they are served */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 
 /* In the payload of a CONFIG entry, of any format: also one that this build cannot read further.

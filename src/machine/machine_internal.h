@@ -85,6 +85,7 @@ struct run {
     uint32_t ordinal;      /* from 1 */
     uint64_t term;
     struct waiting_origin seen; /* whom waiters.c asked for last; count: is present */
+    uint32_t waiters_refused;   /* for passing their room */
     bool shows_life;       /* the first of its origin in this term: who waits there counts again */
     bool own;              /* of this node's own life: replies may have a reader */
     struct reply reply;
@@ -126,6 +127,8 @@ void exec_begin(struct machine *m, struct exec *x, const struct request *r);
 bool exec_is_allowed(struct exec *x);
 /* Finds and runs one command in x; a read where the keyspace is read-only. */
 void exec_command(struct machine *m, struct exec *x, const struct request *r);
+/* Runs x->command of the waiting request r again; x->block tells whether it waits on. */
+void exec_waiter(struct run *run, struct exec *x, const struct request *r);
 
 /* --- bounded.c -------------------------------------------------------------------------------- */
 
@@ -141,8 +144,9 @@ bool bounded_next_request(struct machine *m);
 /* false: x needs no bound, or stands within one that has begun: there is nothing to end. */
 bool bounded_begin(struct machine *m, struct exec *x, const struct request *r,
                    struct bounded *begun);
-/* What x changed stays and is told, or it was too much: taken back, and x is told so. */
-void bounded_end(struct machine *m, struct exec *x, const struct bounded *begun);
+/* What x changed stays and is told, or it was too much: taken back, and x is told so.
+ * false: the latter. */
+bool bounded_end(struct machine *m, struct exec *x, const struct bounded *begun);
 #define OVER_ROOM_TEXT "ERR the request was not executed: it makes more than apply-bytes-max"
 void reply_over_room(struct exec *x);
 

@@ -263,7 +263,7 @@ static bool serve_one(struct run *run, struct waiter *w, struct waited *key)
         panic("a waiting request holds an unknown command: run the newer version");
     /* Its user may have lost the right since. */
     if (x.level < FEATURE_LEVEL_WAITERS_ASKED || exec_is_allowed(&x))
-        command_execute(&x);
+        exec_waiter(run, &x, &row.request);
     tell_expired(&x);
     if (block.waits) {
         waiters_look_at(&m->waiters, key, block.look_ms);

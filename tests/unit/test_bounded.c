@@ -445,6 +445,52 @@ static void a_list_larger_than_the_room_keeps_its_holes(void **state)
     pair_clear(&p);
 }
 
+/* The second waiter, which asks for little, is served whatever becomes of the first. */
+static void who_has_waited_has_a_room_too(void **state)
+{
+    (void)state;
+    static const char *const cases[][4] = {
+        {"BLMPOP 0 1 k LEFT COUNT 60", "BLPOP k 0", "RENAME list k", "LLEN k"},
+        {"BZMPOP 0 1 k MIN COUNT 60", "BZPOPMIN k 0", "RENAME zset k", "ZCARD k"},
+        {"BLMOVEM k to LEFT LEFT 0 COUNT 60 BULK", "BLPOP k 0", "RENAME list k", "LLEN k"},
+        {"XREADGROUP GROUP g c BLOCK 0 STREAMS k >",
+         "XREADGROUP GROUP g d COUNT 1 BLOCK 0 STREAMS k >", "RENAME stream k", NULL},
+    };
+    for (size_t i = 0; i < 2 * ARRAY_COUNT(cases); i++) {
+        const char *const *texts = cases[i / 2];
+        const bool is_bounded = i % 2 == 1;
+        struct pair p;
+        pair_init(&p, FEATURE_LEVEL_WAITERS_BOUNDED - !is_bounded);
+        if (texts[3] == NULL)
+            both(&p, "XGROUP CREATE k g 0 MKSTREAM");
+        for (size_t n = 0; n < 3; n++)
+            both(&p, texts[n]);
+        const char *served = take_served(&p.here);
+        assert_int_equal(strstr(served, "0:" REFUSAL) == served, is_bounded);
+        assert_true(!is_bounded || strstr(served, "|1:*") != NULL);
+        if (texts[3] != NULL)
+            assert_string_equal(read_now(&p.here, texts[3]), is_bounded ? ":63\r\n" : ":3\r\n");
+        assert_same(&p, texts[0]);
+        assert_int_equal(machine_made_bytes(p.here.m), machine_made_bytes(p.there.m));
+        pair_clear(&p);
+    }
+}
+
+static void a_crowd_of_waiters_is_refused_for_little_more_than_one(void **state)
+{
+    (void)state;
+    struct pair p;
+    pair_init(&p, FEATURE_LEVEL_WAITERS_BOUNDED);
+    for (int i = 0; i < 100; i++)
+        run(&p.here, "BZMPOP 0 1 k MIN COUNT 60");
+    const uint64_t one = touched_in_vain(&p.here, "ZMPOP 1 zset MIN COUNT 60");
+    const uint64_t before = keyspace_touched(p.here.k);
+    run(&p.here, "RENAME zset k");
+    assert_non_null(strstr(take_served(&p.here), "|99:" REFUSAL));
+    assert_in_range(keyspace_touched(p.here.k) - before, one, 40 * one);
+    pair_clear(&p);
+}
+
 static void from_level_19_on_only_the_origin_reads_large_keys(void **state)
 {
     (void)state;
@@ -509,6 +555,8 @@ int main(void)
         cmocka_unit_test(requests_of_an_entry_share_its_room),
         cmocka_unit_test(below_level_4_nothing_is_refused),
         cmocka_unit_test(work_ends_with_the_room),
+        cmocka_unit_test(who_has_waited_has_a_room_too),
+        cmocka_unit_test(a_crowd_of_waiters_is_refused_for_little_more_than_one),
         cmocka_unit_test(a_payload_that_unpacks_to_much_is_refused_by_either_name),
         cmocka_unit_test(a_list_larger_than_the_room_keeps_its_holes),
         cmocka_unit_test(from_level_19_on_only_the_origin_reads_large_keys),
