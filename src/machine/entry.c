@@ -445,6 +445,21 @@ uint32_t config_level(struct bytes payload)
     return r.failed || format == 0 ? 0 : level;
 }
 
+/* The format: node/members.h. */
+bool config_lacks_node(struct bytes payload, uint64_t node)
+{
+    struct reader r;
+    bool is_listed = false;
+    reader_init(&r, payload);
+    reader_bytes(&r, 1 + 4 + 8); /* format, level, next_node */
+    for (uint8_t left = reader_u8(&r); left > 0; left--) {
+        is_listed |= reader_le64(&r) == node;
+        reader_bytes(&r, 1 + 2); /* roles, port */
+        reader_bytes(&r, reader_u8(&r));
+    }
+    return !r.failed && !is_listed;
+}
+
 /* --- for people ------------------------------------------------------------------------------- */
 
 #define DESCRIBE_ARGS_MAX 16

@@ -169,11 +169,14 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_FUNCTIONS_MOVE 21 /* between the libraries of one FUNCTION RESTORE */
 #define FEATURE_LEVEL_RAW_GLOBALS 21 /* rawget(_G, ...), getmetatable('').__index, cjson.new() */
 #define FEATURE_LEVEL_WAITERS_BOUNDED 21 /* bounded.c, also when they are served */
+#define FEATURE_LEVEL_PARTS_DROPPED 21 /* those of removed nodes, by a CONFIG entry */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 
 /* In the payload of a CONFIG entry, of any format: also one that this build cannot read further.
  * 0: these bytes are none. */
 uint32_t config_level(struct bytes payload);
+/* Whether such a payload, of a level above the first, lists its members and node is none. */
+bool config_lacks_node(struct bytes payload, uint64_t node);
 
 /* --- the whole entry -------------------------------------------------------------------------- */
 

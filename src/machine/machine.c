@@ -308,6 +308,18 @@ static void hash_password(struct keyspace *k)
         keyspace_set_setting(k, "requirepass", hashed);
 }
 
+/* A removed node makes no further batch, which would drop them. */
+static void drop_parts_of_removed(struct machine *m, struct bytes config)
+{
+    for (uint64_t node = 0; parts_next_origin(m->keyspace, &node);) {
+        if (!config_lacks_node(config, node))
+            continue;
+        struct origin origin = origin_load(m, node);
+        parts_drop(m->keyspace, node, &origin);
+        origin_store(m, node, &origin);
+    }
+}
+
 uint32_t machine_apply(struct machine *m, const struct machine_entry *entry)
 {
     CHECK(entry->index == keyspace_applied(m->keyspace).index + 1);
@@ -322,6 +334,8 @@ uint32_t machine_apply(struct machine *m, const struct machine_entry *entry)
         take_level(m, entry->payload);
         if (before < FEATURE_LEVEL_PASSWORD_HASHED && m->level >= FEATURE_LEVEL_PASSWORD_HASHED)
             hash_password(m->keyspace);
+        if (m->level >= FEATURE_LEVEL_PARTS_DROPPED)
+            drop_parts_of_removed(m, entry->payload);
         keyspace_system_put(m->keyspace, BYTES("config"), entry->payload);
     }
     keyspace_entry_end(m->keyspace);

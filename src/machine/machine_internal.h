@@ -266,6 +266,8 @@ void parts_apply(struct run *run, struct exec *x);
 bool parts_continue(const struct origin *origin, const struct entry_head *head,
                     const struct request *r);
 void parts_drop(struct keyspace *k, uint64_t node, struct origin *origin);
+/* The next origin above *node that has pieces staged; false: there is none. */
+bool parts_next_origin(struct keyspace *k, uint64_t *node);
 
 /* --- waiters.c -------------------------------------------------------------------------------- */
 

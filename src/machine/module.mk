@@ -43,7 +43,7 @@ tests_unit_test_machine_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 tests_unit_test_machine_same_SOURCES = tests/unit/test_machine_same.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c
 tests_unit_test_machine_same_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
-tests_unit_test_machine_same_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
+tests_unit_test_machine_same_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_bounded_SOURCES = tests/unit/test_bounded.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c tests/unit/test.h

@@ -48,6 +48,20 @@ void parts_drop(struct keyspace *k, uint64_t node, struct origin *origin)
     origin->staged = 0;
 }
 
+bool parts_next_origin(struct keyspace *k, uint64_t *node)
+{
+    uint8_t from[ROW_KEY_SIZE];
+    struct cache_cursor cursor;
+    struct bytes key, piece;
+    cache_cursor_open(keyspace_cache(k), &cursor, row_key(*node, UINT32_MAX, from), BYTES("Q"),
+                      FORWARD);
+    const bool is_there = cache_cursor_next(&cursor, &key, &piece);
+    if (is_there)
+        *node = get_be64(bytes_data(key) + 1);
+    cache_cursor_close(&cursor);
+    return is_there;
+}
+
 /* The whole request, from the rows and the last piece; the rows are gone then. */
 static void assemble(struct run *run, struct bytes last, struct buf *whole)
 {

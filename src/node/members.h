@@ -6,7 +6,8 @@
  *   of before there were levels know no other
  *   roles: 1 voter, 2 voter of the outgoing set, 4 learner, 8 spare (a learner that stays one)
  *
- * next_node is the id that the next new node will get: ids are never used twice. */
+ * next_node is the id that the next new node will get: ids are never used twice. Apply reads the
+ * payload too: config_level(), config_lacks_node(). */
 
 #ifndef NODE_MEMBERS_H
 #define NODE_MEMBERS_H

@@ -12,6 +12,8 @@
 #include "base/encode.h"
 #include "base/prng.h"
 #include "machine/machine_internal.h"
+#include "machine/verify.h"
+#include "node/members.h"
 #include "seed.h"
 
 /* --- parts ------------------------------------------------------------------------------------ */
@@ -123,6 +125,50 @@ static void parts_that_are_not_continued_are_dropped(void **state)
         buf_clear(&whole);
         world_clear(&w);
     }
+}
+
+/* Nodes 1 and 3, of four that there have been. */
+static void apply_members(struct world *w, uint32_t level)
+{
+    struct members m = {.next_node = 5, .level = level};
+    struct buf payload = {0};
+    node_set_add(&m.config.incoming, 1);
+    node_set_add(&m.config.learners, 3);
+    book_set(&m.book, 1, &(struct peer_address){.host = "one", .port = 1});
+    members_encode(&m, &payload);
+    machine_apply(w->m, &(struct machine_entry){.index = w->next_index++, .term = 1,
+                                                .kind = RAFT_CONFIG,
+                                                .payload = buf_bytes(&payload)});
+    buf_clear(&payload);
+}
+
+static void parts_of_a_removed_node_are_dropped(void **state)
+{
+    (void)state;
+    struct world w;
+    struct error e;
+    struct buf whole = {0};
+    world_init(&w, 1 << 20);
+    encode_set(&whole, "big", 2500, 'x');
+    for (uint64_t node = 2; node <= 4; node++)
+        for (uint32_t i = 0; i < 2; i++)
+            apply_part(&w, (struct name){node, 1, i + 1}, i, piece_of(&whole, i, 1000), false);
+    world_flush(&w);
+    world_reopen(&w, 1 << 20);
+    apply_members(&w, FEATURE_LEVEL_PARTS_DROPPED - 1);
+    assert_int_equal(count_part_rows(&w), 6);
+    apply_members(&w, FEATURE_LEVEL_PARTS_DROPPED);
+    assert_int_equal(count_part_rows(&w), 2);
+    world_flush(&w);
+    if (machine_verify(w.kv, keyspace_hash_key(w.k), NULL, &e) != STATUS_OK)
+        fail_msg("%s", e.text);
+
+    apply_part(&w, (struct name){2, 1, 3}, 2, piece_of(&whole, 2, 1000), true);
+    assert_string_equal(read_now(&w, "STRLEN big"), ":0\r\n");
+    apply_part(&w, (struct name){3, 1, 3}, 2, piece_of(&whole, 2, 1000), true);
+    assert_string_equal(read_now(&w, "STRLEN big"), ":2500\r\n");
+    buf_clear(&whole);
+    world_clear(&w);
 }
 
 static void nonsense_in_parts_is_refused_on_all_nodes(void **state)
@@ -426,6 +472,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_request_in_parts_runs_with_its_last),
         cmocka_unit_test(parts_that_are_not_continued_are_dropped),
+        cmocka_unit_test(parts_of_a_removed_node_are_dropped),
         cmocka_unit_test(nonsense_in_parts_is_refused_on_all_nodes),
         cmocka_unit_test(a_very_large_value_takes_bounded_time),
         cmocka_unit_test(two_nodes_come_to_the_same_state),
