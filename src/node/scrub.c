@@ -2,8 +2,10 @@
 
 #include "node/consensus_internal.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "base/panic.h"
@@ -222,12 +224,18 @@ static void submit(struct consensus *c, enum scrub_step step, void (*work)(struc
                       &s->job);
 }
 
-/* Files that are missing or cannot be read are a finding, too. */
+/* Files that are missing or cannot be read do; a lack of space or descriptors does not. The last
+ * has no status of its own, and the text of ENFILE begins as that of EMFILE. */
+static bool tells_of_state(const struct scrub *s)
+{
+    return s->status == STATUS_OK || (s->status != STATUS_CLOSED && s->status != STATUS_NO_SPACE &&
+                                      strstr(s->error.text, strerror(EMFILE)) == NULL);
+}
+
 static void take_result(struct consensus *c)
 {
     struct scrub *s = &c->scrub;
-    s->has_result = atomic_load(&s->called_off) == NULL && s->status != STATUS_CLOSED &&
-                    s->status != STATUS_NO_SPACE;
+    s->has_result = atomic_load(&s->called_off) == NULL && tells_of_state(s);
     if (!s->has_result)
         return;
     s->count++;

@@ -5,6 +5,7 @@ import contextlib
 import glob
 import os
 import random
+import resource
 import shutil
 import time
 
@@ -92,6 +93,21 @@ def a_wrong_row_and_a_lost_file_are_found_and_cost_the_only_voter_nothing() -> N
         assert checkpoints(node) == []
 
 
+def a_lack_of_descriptors_is_no_fault_of_the_state() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        client = Client(node.address)
+        assert client.call("RAFT", "SCRUB") == b"OK"
+        limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+        client.send("RAFT", "SCRUB")
+        assert "Too many open files" in outcome(client)
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+        assert figure(node, "scrub_failed") == 0 and outcome(begin_scrub(node)) == "OK"
+        assert checkpoints(node) == []
+
+
 def a_scrub_that_was_missed_or_cut_off_comes_after_the_start() -> None:
     with Cluster(1, namespaces=False, options=SLOW) as cluster:
         cluster.form()
@@ -151,6 +167,6 @@ def a_scrub_lets_go_of_its_files_before_writes_are_refused() -> None:
 
 
 TESTS = [a_bad_block_that_nobody_reads_is_found_and_remembered,
-         a_wrong_row_and_a_lost_file_are_found_and_cost_the_only_voter_nothing,
+         a_wrong_row_and_a_lost_file_are_found_and_cost_the_only_voter_nothing, a_lack_of_descriptors_is_no_fault_of_the_state,
          a_scrub_that_was_missed_or_cut_off_comes_after_the_start, a_snapshot_ends_a_scrub,
          a_scrub_lets_go_of_its_files_before_writes_are_refused]
