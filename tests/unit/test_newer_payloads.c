@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "base/crc64.h"
+#include "base/encode.h"
 #include "command/rdb.h"
 #include "command_world.h"
 
@@ -198,6 +200,37 @@ static void a_node_of_id_zero_is_refused(void **state)
     world_close(&w);
 }
 
+/* Ends a payload of Valkey, restores it as k, and empties b. */
+static struct bytes restore_made(struct world *w, struct buf *b)
+{
+    buf_append_le16(b, RDB_VERSION_VALKEY);
+    buf_append_le64(b, crc64(buf_bytes(b)));
+    const struct bytes reply = restore(w, buf_bytes(b));
+    buf_clear(b);
+    return reply;
+}
+
+static struct bytes restored_deadline(struct world *w, uint64_t deadline)
+{
+    struct buf b = {0};
+    buf_append_string(&b, "\x16\x01\x01k\x01v");
+    buf_append_le64(&b, deadline);
+    check(restore_made(w, &b), "+OK\r\n", "restore");
+    return world_run_line(w, "hpexpiretime k fields 1 k");
+}
+
+static void deadlines_of_fields_end_where_redis_loads_them(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, 64 << 20);
+    check(restored_deadline(&w, INT64_MAX), "*1\r\n:281474976710655\r\n", "beyond");
+    check(restored_deadline(&w, 281474976710654), "*1\r\n:281474976710654\r\n", "within");
+    w.level = RDB_LEVEL_BOUNDS - 1;
+    check(restored_deadline(&w, INT64_MAX), "*1\r\n:9223372036854775807\r\n", "below its level");
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -206,6 +239,7 @@ int main(void)
         cmocka_unit_test(below_their_feature_level_they_are_refused),
         cmocka_unit_test(damaged_payloads_are_refused),
         cmocka_unit_test(a_node_of_id_zero_is_refused),
+        cmocka_unit_test(deadlines_of_fields_end_where_redis_loads_them),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
