@@ -30,7 +30,7 @@ struct settings;
 #define RDB_LEVEL_ARRAY 6
 #define RDB_LEVEL_APPEND 11 /* RESTORE ... APPEND */
 #define RDB_LEVEL_NO_ZERO_ID 21 /* a stream's node that begins at 0-0 is refused */
-#define RDB_LEVEL_BOUNDS 21 /* for deadlines of fields */
+#define RDB_LEVEL_BOUNDS 21 /* for deadlines of fields, and what one string unpacks to */
 #define RDB_FOOTER_SIZE 10
 
 struct rdb_limits {

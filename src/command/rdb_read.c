@@ -72,7 +72,8 @@ static struct bytes number_text(struct rdb_source *s, int64_t number)
 
 bool rdb_unpack(struct rdb_source *s, uint64_t size, uint8_t **memory)
 {
-    if (size > s->limits->unpacked_max - s->unpacked)
+    const bool fits_row = size <= ARGUMENT_SIZE_MAX || s->limits->level < RDB_LEVEL_BOUNDS;
+    if (!fits_row || size > s->limits->unpacked_max - s->unpacked)
         return rdb_give_up(s, RDB_TOO_LARGE);
     s->unpacked += size;
     *memory = arena_alloc(s->arena, (size_t)size);

@@ -231,6 +231,27 @@ static void deadlines_of_fields_end_where_redis_loads_them(void **state)
     world_close(&w);
 }
 
+/* A list of one element: a byte, and LZF's longest repetition of it again and again. */
+static void an_element_that_no_row_takes_is_refused(void **state)
+{
+    (void)state;
+    enum { RUN = 264, RUNS = (1 << 30) / RUN + 1 };
+    struct world w;
+    struct buf b = {0};
+    world_open(&w, 64 << 20);
+    check(world_run_line(&w, "config set proto-max-bulk-len 2gb"), "+OK\r\n", "setting");
+    buf_append_string(&b, "\x01\x01\xc3\x80");
+    buf_append_be32(&b, 2 + 3 * RUNS);
+    buf_append_u8(&b, 0x80);
+    buf_append_be32(&b, 1 + RUN * RUNS);
+    buf_append(&b, "\0x", 2);
+    for (int i = 0; i < RUNS; i++)
+        buf_append(&b, "\xe0\xff\0", 3);
+    check(restore_made(&w, &b),
+          "-ERR the payload unpacks to more bytes than proto-max-bulk-len allows\r\n", "restore");
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -240,6 +261,7 @@ int main(void)
         cmocka_unit_test(damaged_payloads_are_refused),
         cmocka_unit_test(a_node_of_id_zero_is_refused),
         cmocka_unit_test(deadlines_of_fields_end_where_redis_loads_them),
+        cmocka_unit_test(an_element_that_no_row_takes_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
