@@ -30,6 +30,7 @@ struct settings;
 #define RDB_LEVEL_ARRAY 6
 #define RDB_LEVEL_APPEND 11 /* RESTORE ... APPEND */
 #define RDB_LEVEL_NO_ZERO_ID 21 /* a stream's node that begins at 0-0 is refused */
+#define RDB_LEVEL_LIVE_IDS 21 /* ids of a stream are judged by the entries that are there */
 #define RDB_LEVEL_BOUNDS 21 /* for deadlines of fields, and what one string unpacks to */
 #define RDB_FOOTER_SIZE 10
 

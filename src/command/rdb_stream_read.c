@@ -50,6 +50,21 @@ static bool may_have_more(struct rdb_source *source)
 
 /* --- nodes ------------------------------------------------------------------------------------ */
 
+static bool judges_by_live(const struct rdb_source *source)
+{
+    return source->limits->level >= RDB_LEVEL_LIVE_IDS;
+}
+
+/* What the next id has to be above: the last entry so far. Not a deleted one behind it, whose id
+ * XSETID may have taken back. */
+static struct stream_id last_so_far(const struct rdb_source *source)
+{
+    const struct rdb_stream *s = source->value->stream;
+    if (judges_by_live(source))
+        return s->entry_count == 0 ? STREAM_ID_MIN : s->entries[s->entry_count - 1].id;
+    return s->node_count == 0 ? STREAM_ID_MIN : s->nodes[s->node_count - 1].last;
+}
+
 /* A node while it is read. */
 struct node_source {
     struct rdb_source *source;
@@ -140,8 +155,10 @@ static bool read_id(struct node_source *n, struct stream_id *id)
         return false;
     id->ms = n->node->first.ms + (uint64_t)ms; /* distances may be negative: modulo 2^64 */
     id->seq = n->node->first.seq + (uint64_t)seq;
-    const bool right = n->entries == 0 ? stream_id_compare(*id, n->node->first) >= 0
-                                       : stream_id_compare(*id, n->previous) > 0;
+    const struct stream_id before = judges_by_live(n->source) ? last_so_far(n->source)
+                                                              : n->previous;
+    const bool right = stream_id_compare(*id, n->node->first) >= 0 &&
+                       (n->entries == 0 || stream_id_compare(*id, before) > 0);
     n->previous = *id;
     return corrupt_unless(n, right);
 }
@@ -219,8 +236,7 @@ static bool read_node(struct rdb_source *source)
         return false;
     struct stream_node node = {.first = stream_id_decode(key)};
     struct node_source n = {.source = source, .node = &node};
-    const struct stream_id before =
-        s->node_count == 0 ? STREAM_ID_MIN : s->nodes[s->node_count - 1].last;
+    const struct stream_id before = last_so_far(source);
     const bool takes_any = s->node_count == 0 && source->limits->level < RDB_LEVEL_NO_ZERO_ID;
     if (!rdb_corrupt_unless(source, takes_any || stream_id_compare(node.first, before) > 0))
         return false;
@@ -397,7 +413,8 @@ static bool read_facts(struct rdb_source *source, int form)
     struct rdb_stream *s = source->value->stream;
     const bool has_entries = s->entry_count > 0;
     const struct stream_id first_there = has_entries ? s->entries[0].id : STREAM_ID_MIN;
-    struct stream_id first = first_there, last = first_there;
+    const struct stream_id last = last_so_far(source);
+    struct stream_id first = first_there;
     uint64_t length;
     if (!rdb_read_length(source, &length) || !read_id_lengths(source, &s->last))
         return false;
@@ -406,8 +423,8 @@ static bool read_facts(struct rdb_source *source, int form)
                                !read_id_lengths(source, &s->max_deleted) ||
                                !rdb_read_length(source, &s->added)))
         return false;
-    if (has_entries)
-        last = s->nodes[s->node_count - 1].last;
+    if (!has_entries && judges_by_live(source) && stream_id_compare(first, STREAM_ID_MAX) == 0)
+        first = first_there; /* Redis's "none", of a stream that it has loaded in the first form */
     if (source->limits->is_piece) {
         s->last = stream_id_max(s->last, last);
         s->added = MAX(s->added, s->entry_count);
