@@ -157,8 +157,7 @@ static void reply_producers(struct exec *x, struct stream *s)
 {
     struct stream_producers p;
     producers_get(&s->object, &p);
-    const struct producers_known known =
-        producers_known(&s->object, &p, keyspace_now(x->keyspace));
+    const struct producers_known known = producers_known(x, &s->object, &p);
     pair_int64(x, "idmp-duration", (int64_t)p.duration_s);
     pair_int64(x, "idmp-maxsize", (int64_t)p.ids_max);
     pair_int64(x, "pids-tracked", (int64_t)known.producers);

@@ -5,6 +5,7 @@
 #include "base/encode.h"
 #include "base/panic.h"
 #include "base/xxh3.h"
+#include "command/long_read.h"
 #include "command/settings.h"
 
 #define DURATION_DEFAULT 100 /* of streams without a row, in seconds, */
@@ -109,13 +110,9 @@ static struct bytes turn_key(uint8_t key[static TURN_SIZE], uint64_t turn)
     return bytes_of(key, TURN_SIZE);
 }
 
-static bool get_turn(struct object *o, uint64_t turn, struct produced *d)
+static void turn_decode(uint64_t turn, struct bytes value, struct produced *d)
 {
-    uint8_t key[TURN_SIZE];
-    struct bytes value;
     struct reader r;
-    if (!object_get(o, SPACE_PRODUCED_TURN, turn_key(key, turn), &value))
-        return false;
     CHECK(value.size >= PRODUCED_TURN_HEAD + 4);
     reader_init(&r, value);
     d->turn = turn;
@@ -125,6 +122,15 @@ static bool get_turn(struct object *o, uint64_t turn, struct produced *d)
     d->producer = reader_bytes(&r, reader_le32(&r));
     CHECK(!r.failed);
     d->id = reader_bytes(&r, reader_left(&r));
+}
+
+static bool get_turn(struct object *o, uint64_t turn, struct produced *d)
+{
+    uint8_t key[TURN_SIZE];
+    struct bytes value;
+    if (!object_get(o, SPACE_PRODUCED_TURN, turn_key(key, turn), &value))
+        return false;
+    turn_decode(turn, value, d);
     return true;
 }
 
@@ -313,9 +319,13 @@ void producers_clear(struct stream *s, struct stream_producers *p)
 
 /* --- for readers ------------------------------------------------------------------------------ */
 
-struct producers_known producers_known(struct object *o, const struct stream_producers *p,
-                                       uint64_t now_ms)
+struct producers_known producers_known(struct exec *x, struct object *o,
+                                       const struct stream_producers *p)
 {
+    const uint64_t now_ms = keyspace_now(x->keyspace);
+    uint8_t key[TURN_SIZE];
+    struct object_cursor cursor;
+    struct bytes subkey, value;
     struct producers_known known = {p->producers, p->ids};
     struct produced d;
     if (p->ids == 0)
@@ -323,14 +333,17 @@ struct producers_known producers_known(struct object *o, const struct stream_pro
     producers_id(o, p->next_turn - 1, &d); /* the newest of all: no other pushes it out */
     if (has_expired(p, now_ms, &d))
         return (struct producers_known){0, 0};
-    for (uint64_t turn = p->first_turn; turn < p->next_turn; turn++) {
-        if (!get_turn(o, turn, &d))
-            continue;
-        if (!has_expired(p, now_ms, &d))
+    object_seek(o, &cursor, SPACE_PRODUCED_TURN, turn_key(key, p->first_turn), FORWARD);
+    for (uint64_t count = 1; object_next(&cursor, &subkey, &value); count++) {
+        turn_decode(get_be64(subkey.data), value, &d);
+        const bool has_doubled = (count & (count - 1)) == 0;
+        if (!has_expired(p, now_ms, &d) ||
+            (has_doubled && long_read_takes(x, MIN(2 * count, p->ids), 0)))
             break;
         known.ids--;
         known.producers -= d.next == 0;
     }
+    object_cursor_close(&cursor);
     return known;
 }
 

@@ -62,12 +62,13 @@ void producers_add(struct stream *s, struct stream_producers *p, uint64_t now_ms
 /* Forgets all ids. Put p. */
 void producers_clear(struct stream *s, struct stream_producers *p);
 
-/* How many producers and ids are known at now_ms. */
+/* How many producers and ids are known now. Where many have expired, a worker may take the read
+ * over (long_read.h). */
 struct producers_known {
     uint64_t producers, ids;
 };
-struct producers_known producers_known(struct object *o, const struct stream_producers *p,
-                                       uint64_t now_ms);
+struct producers_known producers_known(struct exec *x, struct object *o,
+                                       const struct stream_producers *p);
 
 /* All producers by name; the ids of one, oldest first, by producers_next_id(): those that have
  * expired too. What is borrowed is so until the next step. */

@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "command/stream.h"
 #include "command_world.h"
+#include "keyspace/cache.h"
 
 #define CACHE_BYTES (8 << 20)
 
@@ -318,6 +319,32 @@ static void deleted_rows_are_not_walked(void **state)
     assert_true(time_of(behind_slow, true) < limit);
 }
 
+static uint64_t rows_asked_for(const struct world *w)
+{
+    struct cache_stats stats;
+    cache_stats(w->cache, &stats);
+    return stats.hits + stats.misses;
+}
+
+/* Behind the expired id of a quiet producer lie all that a busy one has pushed out. */
+static void forgotten_ids_of_producers_are_not_looked_up(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, CACHE_BYTES);
+    run(&w, "config set newer-replies yes");
+    run(&w, "xadd s idmp quiet 1 * f v");
+    w.clock_ms += 50000;
+    for (int i = 0; i < 3000; i++)
+        run(&w, "xadd s idmp busy %d * f v", i);
+    w.clock_ms += 50000;
+    const uint64_t before = rows_asked_for(&w);
+    const char *reply = arena_string(&w.arena, run(&w, "xinfo stream s"));
+    assert_non_null(strstr(reply, "pids-tracked\r\n:1\r\n$12\r\niids-tracked\r\n:100\r\n"));
+    assert_in_range(rows_asked_for(&w) - before, 1, 20);
+    world_close(&w);
+}
+
 /* A command that would deliver more than the setting allows says so and changes nothing. */
 static void what_is_too_much_is_refused(void **state)
 {
@@ -390,6 +417,7 @@ int main(void)
         cmocka_unit_test(numbers_of_many_bytes_keep_apart),
         cmocka_unit_test(digests_know_groups_but_no_numbers),
         cmocka_unit_test(deleted_rows_are_not_walked),
+        cmocka_unit_test(forgotten_ids_of_producers_are_not_looked_up),
         cmocka_unit_test(what_is_too_much_is_refused),
         cmocka_unit_test(trimming_passes_a_node_whose_last_id_was_taken_back),
     };
