@@ -74,6 +74,12 @@ tests_unit_test_verify_SOURCES = tests/unit/test_verify.c tests/unit/machine_wor
 tests_unit_test_verify_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_verify_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/test_any_state
+tests_unit_test_any_state_SOURCES = tests/unit/test_any_state.c tests/unit/machine_world.h \
+	tests/unit/machine_world.c
+tests_unit_test_any_state_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_any_state_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
+
 tests_unit_test_effects_SOURCES = tests/unit/test_effects.c
 tests_unit_test_effects_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_effects_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
