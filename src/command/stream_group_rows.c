@@ -206,7 +206,8 @@ int64_t stream_entries_up_to(const struct stream *s, struct stream_id id)
         stream_id_compare(s->max_deleted, s->first) >= 0)
         return ENTRIES_READ_UNKNOWN;
     const int to_first = stream_id_compare(id, s->first);
-    return to_first > 0 ? ENTRIES_READ_UNKNOWN : added - count + (to_first == 0);
+    return to_first > 0 ? ENTRIES_READ_UNKNOWN /* unsigned: XSETID makes added any number */
+                        : (int64_t)(s->added - (uint64_t)count + (to_first == 0));
 }
 
 void group_advance(const struct exec *x, const struct stream *s, struct stream_group *g,
