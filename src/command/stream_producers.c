@@ -334,8 +334,10 @@ struct producers_known producers_known(struct exec *x, struct object *o,
     if (has_expired(p, now_ms, &d))
         return (struct producers_known){0, 0};
     object_seek(o, &cursor, SPACE_PRODUCED_TURN, turn_key(key, p->first_turn), FORWARD);
-    for (uint64_t count = 1; object_next(&cursor, &subkey, &value); count++) {
+    for (uint64_t count = 1, next = p->first_turn; object_next(&cursor, &subkey, &value); count++) {
         turn_decode(get_be64(subkey.data), value, &d);
+        keyspace_touch(x->keyspace, d.turn - next); /* all versions charge a script for each turn */
+        next = d.turn + 1;
         const bool has_doubled = (count & (count - 1)) == 0;
         if (!has_expired(p, now_ms, &d) ||
             (has_doubled && long_read_takes(x, MIN(2 * count, p->ids), 0)))

@@ -338,10 +338,11 @@ static void forgotten_ids_of_producers_are_not_looked_up(void **state)
     for (int i = 0; i < 3000; i++)
         run(&w, "xadd s idmp busy %d * f v", i);
     w.clock_ms += 50000;
-    const uint64_t before = rows_asked_for(&w);
+    const uint64_t before = rows_asked_for(&w), touched = keyspace_touched(w.keyspace);
     const char *reply = arena_string(&w.arena, run(&w, "xinfo stream s"));
     assert_non_null(strstr(reply, "pids-tracked\r\n:1\r\n$12\r\niids-tracked\r\n:100\r\n"));
     assert_in_range(rows_asked_for(&w) - before, 1, 20);
+    assert_int_equal(keyspace_touched(w.keyspace) - touched, 2907); /* as in ead3088 */
     world_close(&w);
 }
 
