@@ -8,6 +8,8 @@
 #define PACE_BYTES ((uint64_t)256 << 10) /* told at once */
 #define ROW_BYTES 128 /* what a row costs beside its bytes: of small ones fewer bytes are read */
 #define NAMED_MAX 20 /* bytes of a row's key that an error names */
+#define KEY_NAMED_MAX 80
+#define ROW_NAME_SIZE (4 * KEY_NAMED_MAX + 40)
 #define VERSION_GRAVE_SIZE 9
 #define DATABASE_GRAVE_SIZE 5
 
@@ -154,26 +156,44 @@ static bool row_is_sound(struct verify *v, struct bytes key, struct bytes value)
 /* --- the whole -------------------------------------------------------------------------------- */
 
 /* By its first bytes, as text where they are text. */
-static void name_row(struct bytes key, char name[4 * NAMED_MAX + 1])
+static void quote(struct bytes name, size_t size_max, struct buf *to)
 {
-    name[0] = '\0';
-    for (size_t i = 0; i < MIN(key.size, (size_t)NAMED_MAX); i++) {
-        const uint8_t c = bytes_data(key)[i];
-        const bool is_plain = c > ' ' && c < 0x7f && c != '"' && c != '\\';
-        name += snprintf(name, 5, is_plain ? "%c" : "\\x%02x", c);
+    buf_append_u8(to, '"');
+    for (size_t i = 0; i < MIN(name.size, size_max); i++) {
+        const uint8_t c = bytes_data(name)[i];
+        const bool is_plain = c >= ' ' && c < 0x7f && c != '"' && c != '\\';
+        buf_printf(to, is_plain ? "%c" : "\\x%02x", c);
     }
+    buf_append_string(to, name.size > size_max ? "\"..." : "\"");
+}
+
+/* That of a key as clients know it, so that they can delete it. */
+static void name_row(struct verify *v, struct bytes key, char name[static ROW_NAME_SIZE])
+{
+    struct buf text = {0};
+    const bool is_key = key.size >= META_KEY_NAME && *bytes_data(key) == 'K';
+    const struct tally *t = is_key ? tally_of(v, meta_key_db(key)) : NULL;
+    if (t != NULL) {
+        buf_printf(&text, "in database %td, key ", t - v->tallies);
+        quote(bytes_from(key, META_KEY_NAME), KEY_NAMED_MAX, &text);
+    } else {
+        buf_append_string(&text, "row ");
+        quote(key, NAMED_MAX, &text);
+    }
+    snprintf(name, ROW_NAME_SIZE, "%.*s", (int)text.size, (const char *)buf_data(&text));
+    buf_clear(&text);
 }
 
 static enum status rows_are_sound(struct verify *v)
 {
     bool is_sound = true;
-    char name[4 * NAMED_MAX + 1] = "";
+    char name[ROW_NAME_SIZE] = "";
     struct kv_iterator *rows = kv_iterate_once(v->kv, KV_RANGE_ALL);
     for (bool on = kv_iterator_first(rows); on && is_sound; on = kv_iterator_next(rows)) {
         const struct bytes key = kv_iterator_key(rows), value = kv_iterator_value(rows);
         is_sound = verify_read(v, key, value) && row_is_sound(v, key, value);
         if (!is_sound)
-            name_row(key, name);
+            name_row(v, key, name);
     }
     const enum status walked = kv_iterator_status(rows, v->e);
     kv_iterator_free(rows);
@@ -183,7 +203,7 @@ static enum status rows_are_sound(struct verify *v)
     if (looked != STATUS_OK)
         return looked;
     return is_sound ? STATUS_OK
-                    : fail(v->e, STATUS_CORRUPT, "row \"%s\" makes no sense: %s", name, v->what);
+                    : fail(v->e, STATUS_CORRUPT, "%s makes no sense: %s", name, v->what);
 }
 
 static enum status counters_are_true(struct verify *v)

@@ -84,7 +84,7 @@ def a_wrong_row_and_a_lost_file_are_found_and_cost_the_only_voter_nothing() -> N
 
         node.call("DEBUG", "DAMAGE", "ranks")
         node.call("SET", "later", "1")
-        assert "makes no sense" in outcome(begin_scrub(node))
+        assert 'in database 0, key "ranks" makes no sense' in outcome(begin_scrub(node))
         assert b"restore a backup" in node.call("RAFT", "DOCTOR")
         node.kill()
         node.start()
