@@ -39,7 +39,10 @@ static void file_path(const struct kv_rocks *k, size_t file, char path[static DI
 {
     char spacer[40];
     snprintf(spacer, sizeof(spacer), "spacer-%zu.sst", file);
-    ingest_path(k, file == FILE_ROWS ? "rows.sst" : file == FILE_RANGES ? "ranges.sst" : spacer,
+    ingest_path(k,
+                file == FILE_ROWS     ? "rows.sst"
+                : file == FILE_RANGES ? "ranges.sst"
+                                      : spacer,
                 path);
 }
 

@@ -28,9 +28,9 @@
 static enum status make(const char *dir, struct error *e)
 {
     if (mkdir(dir, 0750) != 0)
-        return errno == EEXIST ? STATUS_OK
-                               : fail(e, STATUS_IO, "cannot make the directory %s: %s", dir,
-                                      strerror(errno));
+        return errno == EEXIST
+                   ? STATUS_OK
+                   : fail(e, STATUS_IO, "cannot make the directory %s: %s", dir, strerror(errno));
     char parent[DISK_PATH_MAX];
     const enum status status = disk_join(parent, dir, "..", e);
     return status == STATUS_OK ? disk_sync(disk_real(), parent, e) : status;

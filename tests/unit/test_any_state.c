@@ -52,6 +52,12 @@ static const char *const phrases[] = {
     ['e'] = "{PX %t|PXAT %t|EX %d}",
 };
 
+/* An id that is given, deleted and taken back; lower ones follow. */
+static const char takes_an_id_back[] =
+    "EVAL local\tc=redis.call;local\ttop=c('XREVRANGE','a','+','-','COUNT',1)[1][1];"
+    "c('XDEL','a',c('XADD','a','{*|1%d-*}','f',1));c('XSETID','a',top);"
+    "for\ti=1,%d\tdo\tc('XADD','a',top:match('[0-9]+')..'-*','f',i)end 0";
+
 static const char *const of_streams[] = {
     "XADD %k {|||%T} {%i|%d-*|1%d-*} %p",
     "XADD %k {%i|%d-*} %p",
@@ -65,10 +71,7 @@ static const char *const of_streams[] = {
     "XDELEX %k %r IDS %I",
     "XTRIM %k %T",
     "XSETID %k %i {||ENTRIESADDED %n} {||MAXDELETEDID %i}",
-    /* an id that is given, deleted and taken back; lower ones follow */
-    "EVAL local\tc=redis.call;local\ttop=c('XREVRANGE','a','+','-','COUNT',1)[1][1];"
-    "c('XDEL','a',c('XADD','a','{*|1%d-*}','f',1));c('XSETID','a',top);"
-    "for\ti=1,%d\tdo\tc('XADD','a',top:match('[0-9]+')..'-*','f',i)end 0",
+    takes_an_id_back,
     "XGROUP {CREATE|SETID} %k %g {0|$|%i} {||ENTRIESREAD %n}",
     "XGROUP {CREATE %k %g 0 MKSTREAM|DESTROY %k %g|{CREATE|DEL}CONSUMER %k %g %u}",
     "XREADGROUP GROUP %g %u {|COUNT %c} {||CLAIM %t} {|||NOACK} STREAMS %k {>|>|%i}",
