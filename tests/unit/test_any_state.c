@@ -79,8 +79,8 @@ static const char *const of_streams[] = {
     "XACK %k %g %i %i",
     "XACKDEL %k %g %r IDS %I",
     "XNACK %k %g {SILENT|FAIL|FATAL} IDS %I {|RETRYCOUNT %n} {|FORCE}",
-    "XCLAIM %k %g %u {0|%t} %i %i %i {|IDLE %t|TIME %t} {|RETRYCOUNT %n} {|FORCE} {|JUSTID} "
-    "{||LASTID %i}",
+    ("XCLAIM %k %g %u {0|%t} %i %i %i {|IDLE %t|TIME %t} {|RETRYCOUNT %n} {|FORCE} {|JUSTID} "
+     "{||LASTID %i}"),
     "XAUTOCLAIM %k %g %u {0|%t} {0|%i} {|COUNT %c} {|JUSTID}",
     "XPENDING %k %g {|{|IDLE %t} {-|%i} {+|%i} %c {|%u}}",
     "XINFO {STREAM %k {|FULL}|GROUPS %k|CONSUMERS %k %g}",
