@@ -30,8 +30,10 @@ struct life {
     struct place place;
     char path[DISK_PATH_MAX];
     struct kv *kv;
-    uint8_t written_by[FLUSHES_MAX + 1][KEYS]; /* as of each flush; 0: there is no such row */
-    atomic_bool is_given_back[KEYS];           /* its row may be there or not */
+    /* As of each flush; 0: there is no such row. Atomic, since only RocksDB orders its writer and
+     * its reader, and ThreadSanitizer does not see into that. */
+    _Atomic uint8_t written_by[FLUSHES_MAX + 1][KEYS];
+    atomic_bool is_given_back[KEYS]; /* its row may be there or not */
     unsigned flushes;
     struct held {
         struct kv *snapshot;
@@ -253,7 +255,8 @@ static void flush(struct life *l)
     f.next = prng_chance(p, 1, 2) ? 0 : below(p, APPLIED + 1);
     f.end = prng_chance(p, 1, 2) ? KEYS : below(p, KEYS);
     l->flushes++;
-    memcpy(l->written_by[l->flushes], l->written_by[l->flushes - 1], KEYS);
+    for (unsigned key = 0; key < KEYS; key++)
+        l->written_by[l->flushes][key] = l->written_by[l->flushes - 1][key];
 
     char ends[RANGES_MAX][2][TEXT_BYTES];
     struct kv_range ranges[RANGES_MAX];
