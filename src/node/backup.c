@@ -7,9 +7,6 @@
 
 #include "base/log.h"
 #include "base/panic.h"
-#include "keyspace/cache.h"
-#include "keyspace/keyspace.h"
-#include "kv/kv.h"
 #include "kv/state_store.h"
 #include "machine/entry.h"
 #include "machine/follow.h"
@@ -78,22 +75,6 @@ static void room_work(struct job *job)
 }
 
 /* A copy by REPLICAOF may have begun since the backup was asked for: in its state, or behind. */
-static enum status check_state_is_whole(struct backup *b)
-{
-    struct kv *kv;
-    const struct kv_options options = {.path = b->path, .read_only = true};
-    const enum status status = kv_open(b->place.disk, &options, &kv, &b->error);
-    if (status != STATUS_OK)
-        return status;
-    struct cache *cache = cache_new(kv, 0);
-    struct keyspace *k = keyspace_open(cache, b->place.hash_key);
-    const bool is_part = follow_has_part_of_copy(k);
-    keyspace_close(k);
-    cache_free(cache);
-    kv_close(kv);
-    return is_part ? fail(&b->error, STATUS_INVALID, FOLLOW_PART_TEXT) : STATUS_OK;
-}
-
 static bool begins_copy(const struct log_entry *entry)
 {
     struct entry_head head;
@@ -128,8 +109,8 @@ static void checkpoint_work(struct job *job)
     if (b->status == STATUS_OK && b->about.index == 0)
         b->status = fail(&b->error, STATUS_INVALID, "nothing is committed here yet: there is"
                          " nothing to back up");
-    if (b->status == STATUS_OK)
-        b->status = check_state_is_whole(b);
+    if (b->status == STATUS_OK && b->about.has_part_of_copy)
+        b->status = fail(&b->error, STATUS_INVALID, FOLLOW_PART_TEXT);
 }
 
 static void log_work(struct job *job)

@@ -57,6 +57,7 @@ struct snapshot_place {
 struct snapshot_about {
     uint64_t index, term, clock_ms;
     struct buf config;
+    bool has_part_of_copy; /* by REPLICAOF */
 };
 enum status snapshot_look(const struct snapshot_place *place, const char *path,
                           struct snapshot_about *about, struct error *e) MUST_CHECK;

@@ -9,6 +9,7 @@
 #include "base/panic.h"
 #include "keyspace/keyspace.h"
 #include "kv/kv.h"
+#include "machine/follow.h"
 #include "machine/verify.h"
 
 #define READ_ROWS_BYTES ((size_t)4 << 20)
@@ -159,6 +160,7 @@ enum status snapshot_look(const struct snapshot_place *place, const char *path,
     about->index = applied.index;
     about->term = applied.term;
     about->clock_ms = applied.clock_ms;
+    about->has_part_of_copy = follow_has_part_of_copy(keyspace);
     struct bytes config;
     buf_reset(&about->config);
     if (keyspace_system_get(keyspace, BYTES("config"), &config))
