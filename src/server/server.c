@@ -383,7 +383,6 @@ uint64_t server_turn(struct server *s)
     const uint64_t took_us = clock_boot_us() - began_us;
     s->stats.turns++;
     s->stats.turn_us += took_us;
-    if (s->config.latency_threshold_ms > 0)
-        server_note_latency(s, LATENCY_DATA_LOOP, took_us);
+    server_note_latency(s, LATENCY_DATA_LOOP, took_us);
     return busy || !queue_is_empty(&s->ready) ? 0 : due_us;
 }
