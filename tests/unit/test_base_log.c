@@ -200,16 +200,24 @@ static void lines_that_a_full_disk_costs_are_counted(void **state)
     assert_non_null(strstr(text, "lines dropped count=3\n"));
 }
 
+/* As fork(); the child's standard error is a new pipe. */
+static pid_t fork_with_stderr_to(int ends[static 2])
+{
+    assert_int_equal(pipe(ends), 0);
+    const pid_t pid = fork();
+    assert_true(pid >= 0);
+    if (pid == 0)
+        dup2(ends[1], STDERR_FILENO);
+    return pid;
+}
+
 static void a_pipe_that_nobody_reads_does_not_hold_up_the_end(void **state)
 {
     (void)state;
     int ends[2];
-    assert_int_equal(pipe(ends), 0);
-    const pid_t pid = fork();
-    assert_true(pid >= 0);
+    const pid_t pid = fork_with_stderr_to(ends);
     if (pid == 0) {
         alarm(30);
-        dup2(ends[1], STDERR_FILENO);
         if (log_open(NULL, LOG_INFO, NULL) != STATUS_OK)
             _exit(1);
         for (int i = 0; i < 10000; i++)
@@ -287,16 +295,13 @@ static void a_panic_ends_the_process_though_nobody_reads_its_words(void **state)
 {
     (void)state;
     int ends[2];
-    assert_int_equal(pipe(ends), 0);
-    const pid_t pid = fork();
-    assert_true(pid >= 0);
+    const pid_t pid = fork_with_stderr_to(ends);
     if (pid == 0) {
         fcntl(ends[1], F_SETFL, O_NONBLOCK);
         while (write(ends[1], "x", 1) == 1)
             continue;
         fcntl(ends[1], F_SETFL, 0);
         close(ends[0]);
-        dup2(ends[1], STDERR_FILENO);
         panic("on purpose");
     }
     int status = 0;
@@ -311,13 +316,10 @@ static void an_abort_of_a_library_is_explained(void **state)
 {
     (void)state;
     int ends[2];
-    assert_int_equal(pipe(ends), 0);
-    const pid_t pid = fork();
-    assert_true(pid >= 0);
+    const pid_t pid = fork_with_stderr_to(ends);
     if (pid == 0) {
         const struct rlimit no_core = {0, 0};
         setrlimit(RLIMIT_CORE, &no_core);
-        dup2(ends[1], STDERR_FILENO);
         panic_explain_aborts("look at the disk\n");
         panic_note("while at entry", 7);
         abort();
