@@ -1,4 +1,4 @@
-/* peer.h -- the peer channel: sockets between nodes. Only peer.c and peer_reply.* see hiredis.
+/* peer.h -- the peer channel: sockets between nodes. It hides hiredis from its users.
  *
  *   dialer                                     listener
  *   AVOW.HELLO version cluster node ... nonce ->

@@ -1,5 +1,5 @@
 /* peer_internal.h -- what the files of the peer channel share: peer.c (connections, listener),
- * peer_link.c (whom to dial, and when) and peer_tls.c. */
+ * peer_handshake.c, peer_link.c (whom to dial, and when) and peer_tls.c. */
 
 #ifndef RUNTIME_PEER_INTERNAL_H
 #define RUNTIME_PEER_INTERNAL_H
@@ -21,6 +21,7 @@
 #define PEER_TLS_PER_SECOND 64     /* handshakes that are accepted */
 #define INCARNATIONS_MAX 64        /* nodes whose newest life is remembered */
 
+struct peer_reply;
 struct redisReader;
 
 enum conn_state {
@@ -121,6 +122,12 @@ void peer_conn_soon(struct peer_conn *c);
 struct event *peer_event_make(struct peers *p, int fd, short what, event_callback_fn handler,
                               void *context);
 struct timeval peer_milliseconds(uint32_t ms);
+
+/* peer_handshake.c; each may end c */
+void peer_handshake_begin(struct peer_conn *c); /* of a dialed one */
+void peer_handshake_take(struct peer_conn *c, const struct peer_reply *r);
+/* c was accepted while this node was empty; now it knows its cluster. */
+void peer_handshake_judge_again(struct peer_conn *c);
 
 /* peer_link.c */
 enum status peer_hints_parse(struct peers *p, const char *hints, struct error *e) MUST_CHECK;
