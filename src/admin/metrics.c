@@ -352,6 +352,10 @@ static void metrics_shard(struct server *s, struct buf *to)
             "Replies, copies and changes that counted towards full entries.");
     counter(to, "avow_raft_reads_total", status->reads, "Linearizable reads.");
     counter(to, "avow_raft_read_rounds_total", status->read_rounds, "Rounds made for them.");
+    counter(to, "avow_long_reads_total", status->long_reads,
+            "Requests that were given to a worker since they read much.");
+    gauge(to, "avow_long_reads_in_flight", status->long_reads_running,
+          "Those of them that have not ended yet.");
     counter(to, "avow_raft_duplicates_total", status->duplicates,
             "Batches met a second time and not applied again.");
     gauge(to, "avow_raft_requests_in_flight", status->requests_in_flight,

@@ -163,6 +163,7 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     record_move(&j->record, record);
     queue_push_back(&s->long_reads, &j->node);
     s->long_count++;
+    s->long_begun++;
     s->room_taken[j->kind] += j->takes_room;
     s->o.workers.submit(s->o.workers.context, kinds[j->kind].worker, &j->job);
 }

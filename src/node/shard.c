@@ -474,6 +474,8 @@ void shard_status(const struct shard *s, struct shard_status *status)
         .made_bytes = machine_made_bytes(s->machine),
         .reads = s->reads,
         .read_rounds = s->read_rounds,
+        .long_reads = s->long_begun,
+        .long_reads_running = s->long_count,
         .duplicates = s->duplicates,
         .flushes = s->flushes,
         .installs = s->installs,

@@ -255,6 +255,7 @@ struct shard {
     /* long_reads.c */
     struct queue long_reads;
     uint32_t long_count, room_taken[LONG_KINDS];
+    uint64_t long_begun;
 
     /* expiry.c */
     bool expiry_proposed;

@@ -149,6 +149,7 @@ FIGURES = {
     "slowlog_commands_count": "avow_slow_commands_total", "slowlog_commands_time_ms_sum": "avow_slow_commands_seconds_total",
     "slowlog_commands_time_ms_max": "avow_slow_commands_max_seconds", "expired_subkeys": "avow_expired_fields_total",
     "total_blocking_keys": "avow_blocking_keys", "rdb_saves_consecutive_failures": "avow_rdb_save_failures",
+    "raft_long_reads": "avow_long_reads_total", "raft_long_reads_in_flight": "avow_long_reads_in_flight",
     "raft_scrubs": "avow_scrubs_total", "raft_scrub_in_progress": "avow_scrub_running",
     "raft_scrub_last_time": "avow_last_scrub_time_seconds", "raft_scrub_failed": "avow_scrub_failed",
 }

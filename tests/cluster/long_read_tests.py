@@ -28,14 +28,23 @@ READS = ["KEYS *", "HGETALL hash", "HKEYS hash", "LRANGE list 0 -1", "LPOS list 
          "DEBUG DIGEST-VALUE new hash none string"]
 
 
+def long_reads(node: Node) -> int:
+    return int(node.info("raft")["raft_long_reads"])
+
+
 def worker_ns(node: Node, workers: tuple[str, ...] = ("long", "huge")) -> int:
-    """How long the threads of those names have run."""
+    """How long the threads of those names have run. The kernel adds a thread's time late, when it stops running:
+    also after its reply has come."""
     total = 0
     for task in glob.glob("/proc/%d/task/*" % node.process.pid):
         with open(task + "/comm") as name, open(task + "/schedstat") as times:
             if name.read().strip() in workers:
                 total += int(times.read().split()[0])
     return total
+
+
+def worker_has_read(node: Node, before_ns: int, what: str) -> None:
+    wait_for("no worker has read: " + what, lambda: worker_ns(node) > before_ns + 500_000)
 
 
 def fill(node: Node) -> None:
@@ -64,33 +73,33 @@ def a_worker_answers_long_reads_as_the_data_loop_does() -> None:
         node = filled(cluster)
         client = Client(node.address)
         for words in map(str.split, READS):
-            before = worker_ns(node)
+            before = long_reads(node)
             client.send(*words)
             client.send("GET", "new")
             got = client.receive()
             assert client.receive() == b"1"
             assert send_at_once(client, "MULTI, %s, CLIENT GETNAME, EXEC" % " ".join(words))[-1] == [got, None], words
-            assert worker_ns(node) > before, words
+            assert long_reads(node) > before, words
             assert send_at_once(client, "MULTI, %s, DEL none, EXEC" % " ".join(words))[-1] == [got, 0], words
-        before = worker_ns(node)
+        before = long_reads(node)
         draws = [client.call("SRANDMEMBER", "set", 2000) for _ in range(2)]
-        assert worker_ns(node) > before and draws[0] != draws[1]
+        assert long_reads(node) > before and draws[0] != draws[1]
         assert len(set(draws[0])) == 2000 and all(client.call("SMISMEMBER", "set", *draws[0]))
         client.call("XACK", "stream", "g", 1)
-        before = worker_ns(node)
+        before = long_reads(node)
         pending = client.call("XPENDING", "stream", "g", "-", "+", COUNT, "c")
-        assert worker_ns(node) > before and [each[0] for each in pending] == [b"%d-0" % i for i in range(2, COUNT + 1)]
+        assert long_reads(node) > before and [each[0] for each in pending] == [b"%d-0" % i for i in range(2, COUNT + 1)]
         assert all(0 < each[2] < 3600000 for each in pending), "idle times"
         client.call("XTRIM", "stream", "MAXLEN", 0)
-        before = worker_ns(node)
+        before = long_reads(node)
         groups = client.call("XINFO", "STREAM", "stream", "FULL", "COUNT", 0)[-1]
-        assert worker_ns(node) > before and len(groups[0][groups[0].index(b"pending") + 1]) == COUNT - 1
+        assert long_reads(node) > before and len(groups[0][groups[0].index(b"pending") + 1]) == COUNT - 1
         dump, _ = send_at_once(client, "MULTI, DUMP zset, CLIENT GETNAME, EXEC")[-1]
         client.call("RESTORE", "idle", 0, dump, "IDLETIME", 5000)
         client.call("SAVE")
-        before = worker_ns(node)
+        before = long_reads(node)
         facts = dict(fact.split(b":") for fact in client.call("DEBUG", "OBJECT", "idle").split()[1:])
-        assert worker_ns(node) > before and int(facts[b"serializedlength"]) == len(dump) - 11, facts
+        assert long_reads(node) > before and int(facts[b"serializedlength"]) == len(dump) - 11, facts
         assert 5000 <= int(facts[b"lru_seconds_idle"]) < 5600, facts
         cluster.check_logs()
 
@@ -115,9 +124,9 @@ def long_reads_leave_the_loop_between_writes_in_transactions_and_with_tracking()
                 (reads, queued + [[whole, COUNT, whole[1:]]]),
                 ("LPOP list, %s, LPUSH list 0" % reads, [b"0"] + queued + [[whole[1:], COUNT - 1, whole[2:]], COUNT]),
                 ("CLIENT TRACKING ON, LRANGE list 0 -1", [b"OK", whole])]:
-            before = worker_ns(node)
+            before = long_reads(node)
             assert send_at_once(client, text) == want, text
-            assert worker_ns(node) > before, text
+            assert long_reads(node) > before, text
         assert node.info("commandstats")["cmdstat_lrange"].startswith("calls=7,")
         assert sum(entry[3][0] == b"LRANGE" for entry in node.call("SLOWLOG", "GET", 128)) == 7
         assert send_at_once(client, "LRANGE list 0 -1, BLPOP none 0.01") == [whole, None]
@@ -212,9 +221,9 @@ def very_many_cold_keys_or_elements_are_looked_up_by_a_worker() -> None:
             want = send_at_once(client, "MULTI, %s, CLIENT GETNAME, EXEC" % read)[-1][0]
             for text, replies in ((read, [want]), ("MULTI, %s, GET new, EXEC" % read, [b"OK", b"QUEUED", b"QUEUED", [want, b"1"]])):
                 node.call("DEBUG", "RELOAD")
-                before = worker_ns(node)
+                before = long_reads(node)
                 assert send_at_once(client, text) == replies, text[:30]
-                assert worker_ns(node) > before, text[:30]
+                assert long_reads(node) > before, text[:30]
             assert send_at_once(client, "DEL none, %s, DEL none" % read) == [0, want, 0], command
         cluster.check_logs()
 
@@ -226,9 +235,9 @@ def keys_that_a_worker_reads_count_as_used() -> None:
         node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu", "lfu-log-factor", 0, "lfu-decay-time", 0)
         node.call("DEBUG", "POPULATE", len(names), "key", 200000)
         node.call("SAVE")
-        before, uses = worker_ns(node), [node.call("OBJECT", "FREQ", name) for name in names]
+        before, uses = long_reads(node), [node.call("OBJECT", "FREQ", name) for name in names]
         assert all(value.startswith(b"value:%d" % i) for i, value in enumerate(node.call("MGET", *names)))
-        assert worker_ns(node) > before
+        assert long_reads(node) > before
         assert [node.call("OBJECT", "FREQ", name) for name in names] == [count + 1 for count in uses]
 
 
@@ -258,7 +267,8 @@ def a_worker_lists_the_keys_of_a_large_slot() -> None:
         words = ["CLUSTER", "GETKEYSINSLOT", 12182]
         client.socket.sendall(encode([*words, 2 * COUNT]) + encode(["PING"]))
         names = client.receive()
-        assert worker_ns(node) > before + 500_000 and client.receive() == b"PONG"
+        worker_has_read(node, before, "the slot")
+        assert client.receive() == b"PONG"
         assert sorted(names) == sorted([b"{foo}:new", *(b"{foo}:%d" % i for i in range(1, COUNT))])
         for count in (0, 10, 1000, COUNT - 1):
             assert client.call(*words, count) == names[:count]

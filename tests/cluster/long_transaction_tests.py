@@ -4,7 +4,7 @@ from typing import Any, Sequence
 
 import samples
 from avow import Client, Node, encode
-from long_read_tests import worker_ns
+from long_read_tests import long_reads
 from long_script_tests import VARYING, beyond_memory, reply_of
 
 Commands = Sequence[Sequence[object]]
@@ -24,9 +24,9 @@ def transaction(client: Client, commands: Commands) -> Any:
 
 def in_worker(node: Node, client: Client, commands: Commands) -> Any:
     """The replies to the commands behind MUCH."""
-    before = worker_ns(node)
+    before = long_reads(node)
     replies = transaction(client, [*MUCH, *commands])
-    assert worker_ns(node) > before, commands[0]
+    assert long_reads(node) > before, commands[0]
     assert replies[:len(MUCH)] == [replies[0]] * len(MUCH)
     return replies[len(MUCH):]
 
@@ -43,9 +43,9 @@ def every_read_ends_a_long_transaction_as_it_ends_a_short_one() -> None:
         assert len(reads) > 90
         for protocol in (2, 3):
             short = raw_replies(node, ["HELLO", protocol], ["MULTI"], *reads, ["EXEC"]).split(b"*%d\r\n" % len(reads), 1)[1]
-            before = worker_ns(node)
+            before = long_reads(node)
             assert raw_replies(node, ["HELLO", protocol], ["MULTI"], *MUCH, *reads, ["EXEC"]).endswith(short)
-            assert worker_ns(node) > before
+            assert long_reads(node) > before
 
 
 def long_transactions_are_counted_and_judged_as_others() -> None:
@@ -88,7 +88,8 @@ def long_transactions_are_counted_and_judged_as_others() -> None:
         monitor.call("MONITOR")
         assert in_worker(node, tracker, [["EXISTS", "key:7", "absent"]]) == [1]
         assert listener.receive()[-1] == b"absent"
-        assert [monitor.receive() for _ in range(len(MUCH) + 2)][-1].endswith(b'"EXISTS" "key:7" "absent"')
+        shown = [monitor.receive() for _ in range(len(MUCH) + 3)]
+        assert b'"INFO"' in shown[0] and shown[-1].endswith(b'"EXISTS" "key:7" "absent"')
 
 
 TESTS = [every_read_ends_a_long_transaction_as_it_ends_a_short_one, long_transactions_are_counted_and_judged_as_others]

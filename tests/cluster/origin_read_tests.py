@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from avow import Client, Cluster, Node, encode, fresh_seed, patience
 from import_tests import Source, sources
-from long_read_tests import COUNT, send_at_once, worker_ns
+from long_read_tests import COUNT, send_at_once, worker_has_read, worker_ns
 from long_script_tests import reply_of
 from long_transaction_tests import raw_replies, transaction
 from snapshot_tests import wait_for
@@ -45,7 +45,7 @@ def a_worker_reads_what_a_transaction_takes_out() -> None:
                 ("MULTI, LRANGE list 0 -1, DEL list %s, EXEC" % ("x" * (2 << 20)), [WHOLE, 1])]:
             before = worker_ns(node)
             assert send_at_once(client, text + ", LLEN list, RPUSH list y")[-3:] == [want, 0, 1], text[:60]
-            assert worker_ns(node) > before + 500_000, text[:60]
+            worker_has_read(node, before, text[:60])
             refill(node)
         assert node.info("commandstats")["cmdstat_lrange"].startswith("calls=6,")
 
@@ -60,7 +60,7 @@ def pushes_of_a_transaction_follow_its_late_reply() -> None:
             while not (b"the-end" in replies and push in replies):
                 replies += (more := connection.recv(1 << 20))
                 assert more
-            assert worker_ns(node) > began + 500_000
+            worker_has_read(node, began, before[0])
             assert replies.index(b"\r\n%s\r\n" % WHOLE[-1]) < replies.index(push)
 
 
