@@ -1,6 +1,7 @@
 """long_transaction_tests.py -- a transaction that reads much of the store ends in a worker (src/machine/transaction_long.c)."""
 import socket
-from typing import Any, Sequence
+from contextlib import contextmanager
+from typing import Any, Iterator, Sequence
 
 import samples
 from avow import Client, Node, encode
@@ -8,7 +9,17 @@ from long_read_tests import long_reads
 from long_script_tests import VARYING, beyond_memory, reply_of
 
 Commands = Sequence[Sequence[object]]
-MUCH = [("BITCOUNT", "large", i << 20, (i + 1 << 20) - 1) for i in range(8)] * 3  # none is long by itself
+# None is long by itself. ARGREP is never rehearsed, which would bring its rows into memory whenever the disk seems slow.
+PART = 1000
+MUCH = [("ARGREP", "wide", i * PART, (i + 1) * PART - 1, "EXACT", "none") for i in range(8)] * 3
+
+
+@contextmanager
+def with_much(nodes: int) -> Iterator[Node]:
+    with beyond_memory(nodes) as node:
+        node.call("ARSET", "wide", 0, *["text" * 256] * (8 * PART))
+        node.call("SAVE")
+        yield node
 
 
 def raw_replies(node: Node, *commands: Sequence[object]) -> bytes:
@@ -32,7 +43,7 @@ def in_worker(node: Node, client: Client, commands: Commands) -> Any:
 
 
 def every_read_ends_a_long_transaction_as_it_ends_a_short_one() -> None:
-    with beyond_memory(1) as node:
+    with with_much(1) as node:
         client = Client(node.address)
         for line in samples.SETUP:
             client.call(*samples.words(line, ""))
@@ -49,14 +60,14 @@ def every_read_ends_a_long_transaction_as_it_ends_a_short_one() -> None:
 
 
 def long_transactions_are_counted_and_judged_as_others() -> None:
-    with beyond_memory(3) as node:
+    with with_much(3) as node:
         client = Client(node.address)
         node.call("CONFIG", "RESETSTAT")
         replies = in_worker(node, client, [["GET", "none"]] * 3 + [["LLEN", "large"], ["LLEN", "numbers"]])
         assert replies[:3] == [None] * 3 and "WRONGTYPE" in str(replies[3]) and replies[4] == 100
         info = node.info("everything")
         assert (info["errorstat_WRONGTYPE"], info["keyspace_misses"]) == ("count=1", "3")
-        for name, counts in {"bitcount": (len(MUCH), 0), "get": (3, 0), "llen": (2, 1), "exec": (1, 0)}.items():
+        for name, counts in {"argrep": (len(MUCH), 0), "get": (3, 0), "llen": (2, 1), "exec": (1, 0)}.items():
             told = dict(part.split("=") for part in info["cmdstat_" + name].split(","))
             assert (int(told["calls"]), int(told["failed_calls"])) == counts, name
 
@@ -64,7 +75,7 @@ def long_transactions_are_counted_and_judged_as_others() -> None:
         client.call("SELECT", 3)
         client.call("COPY", "elsewhere", "key:2")
         client.call("SELECT", 0)
-        client.call("COPY", "large", "large", "DB", 3)
+        client.call("COPY", "wide", "wide", "DB", 3)
         client.call("SAVE")
         client.call("SELECT", 3)
         assert in_worker(node, client, [["EXISTS", "elsewhere", "key:2", "key:3"]]) == [2]
@@ -73,7 +84,7 @@ def long_transactions_are_counted_and_judged_as_others() -> None:
         around = raw_replies(node, ["SET", "new", 1], ["MULTI"], *MUCH, ["GET", "new"], ["EXEC"], ["SET", "new", 2], ["GET", "new"])
         assert around.endswith(b"$1\r\n1\r\n+OK\r\n$1\r\n2\r\n+OK\r\n")
 
-        node.call("ACL", "SETUSER", "some", "on", "nopass", "+@all", "~large", "~numbers")
+        node.call("ACL", "SETUSER", "some", "on", "nopass", "+@all", "~wide", "~numbers")
         client.call("AUTH", "some", "any")
         assert "denied" in str(in_worker(node, client, [["SORT_RO", "numbers", "GET", "key:*"]])[0])
 
