@@ -23,7 +23,7 @@ EXTRA_DIST += %D%/avow-server.service.in %D%/avow-server.logrotate
 
 # The Debian package, in deb/ of the build directory. Its changelog is made with the source that is packed: configure.ac alone
 # says the version.
-EXTRA_DIST += debian/control debian/postinst debian/postrm debian/prerm debian/rules debian/source/format
+EXTRA_DIST += debian/control debian/copyright debian/postinst debian/postrm debian/prerm debian/rules debian/source/format
 debian-changelog:
 	$(MKDIR_P) '$(distdir)/debian'
 	{ echo 'avow-server ($(VERSION)) bookworm; urgency=medium'; echo; echo '  * NEWS.md says what is new.'; echo; \

@@ -1,5 +1,5 @@
 # The page, as utils/build-dashboard.sh builds it: installed and in the tarball if it is there. Nothing here calls npm.
-DASHBOARD_FILES = README.md index.html package.json package-lock.json tsconfig.json vite.config.ts public src test
+DASHBOARD_FILES = .npmrc README.md index.html package.json package-lock.json tsconfig.json vite.config.ts public src test
 dashboarddir = $(pkgdatadir)/dashboard
 
 install-data-local:
