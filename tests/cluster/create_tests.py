@@ -55,6 +55,16 @@ class Installed:
         assert status == 0, (words, said)
         return said
 
+    def kill(self, port: int) -> None:
+        with open("%s/node-%d/avow.pid" % (self.nodes, port)) as f:
+            os.kill(int(f.read()), signal.SIGKILL)
+        wait_for("it still listens", lambda: not listens(port) and not listens(port + 10000))
+
+
+def listens(port: int) -> bool:
+    with socket.socket() as s:
+        return s.connect_ex(("127.0.0.1", port)) == 0
+
 
 def check_secret(installed: Installed, secret: str) -> None:
     """It stands in its file alone: in no log, configuration or command line."""
@@ -165,7 +175,23 @@ def a_port_that_another_program_has_is_left_to_it() -> None:
             assert status == 1 and want in said, (words, said)
 
 
-TESTS = [a_cluster_is_made_by_one_command, a_cluster_is_made_by_an_ordinary_user,
+def a_founder_that_lost_its_disk_creates_no_second_cluster() -> None:
+    ports = free_ports(2)
+    hosts = ["127.0.0.1:%d" % port for port in ports]
+    with Installed(None) as installed:
+        installed.must("create", *hosts)
+        installed.kill(ports[0])
+        shutil.rmtree("%s/node-%d" % (installed.nodes, ports[0]))
+        status, said = installed.run("create", *hosts, "--wait", "1")
+        assert status == 1 and hosts[1] + " belongs to a cluster" in said, said
+        assert not listens(ports[0])
+        installed.must("join", hosts[0], "--secret-file", os.path.join(installed.nodes, "secret"))
+        status, said = installed.run("create", hosts[0])
+        assert status == 1 and "waits for a cluster" in said, said
+
+
+TESTS = [a_founder_that_lost_its_disk_creates_no_second_cluster,
+         a_cluster_is_made_by_one_command, a_cluster_is_made_by_an_ordinary_user,
          any_member_is_asked_about_the_others,
          a_node_that_does_not_vote_is_no_follower_in_its_own_status, a_node_in_a_relative_directory_starts_from_anywhere,
          a_port_that_another_program_has_is_left_to_it]
