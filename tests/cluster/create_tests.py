@@ -190,7 +190,20 @@ def a_founder_that_lost_its_disk_creates_no_second_cluster() -> None:
         assert status == 1 and "waits for a cluster" in said, said
 
 
-TESTS = [a_founder_that_lost_its_disk_creates_no_second_cluster,
+def a_secret_goes_to_new_nodes_and_stays_with_members() -> None:
+    hosts = ["127.0.0.1:%d" % port for port in free_ports(3)]
+    with Installed(None) as installed:
+        installed.must("create", hosts[0])
+        status, said = installed.run("join", hosts[1], given="the secret of another cluster")
+        assert status == 1 and "another --dir" in said, said
+        options = ["--node", hosts[0], "--secret-file", os.path.join(installed.nodes, "secret")]
+        installed.must("add", hosts[1], *options, directory="second")
+        installed.must("replace", hosts[1], hosts[2], *options, directory="third")
+        check_serves(hosts[2])
+
+
+TESTS = [a_secret_goes_to_new_nodes_and_stays_with_members,
+         a_founder_that_lost_its_disk_creates_no_second_cluster,
          a_cluster_is_made_by_one_command, a_cluster_is_made_by_an_ordinary_user,
          any_member_is_asked_about_the_others,
          a_node_that_does_not_vote_is_no_follower_in_its_own_status, a_node_in_a_relative_directory_starts_from_anywhere,
