@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 from typing import Any, Optional
 
-from avow import SERVER, Client, free_ports
+from avow import SERVER, Client, Skipped, free_ports, make_certificates
 from snapshot_tests import wait_for
 
 TOOL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../contrib/avow-cluster")
@@ -202,7 +202,43 @@ def a_secret_goes_to_new_nodes_and_stays_with_members() -> None:
         check_serves(hosts[2])
 
 
-TESTS = [a_secret_goes_to_new_nodes_and_stays_with_members,
+def members_are_found_at_any_loopback_address() -> None:
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        raise Skipped("no IPv6") from None
+    ports = free_ports(3)
+    hosts = [form % port for form, port in zip(("127.0.0.1:%d", "[::1]:%d", "127.0.0.2:%d"), ports)]
+    with Installed(None) as installed:
+        installed.must("create", *hosts, "--wait", "090")
+        said = installed.must("status", "--node", hosts[0])
+        assert [line.split()[2] for line in said.splitlines()] == hosts and "does not answer" not in said, said
+        installed.kill(ports[1])
+        wait_for("it is not removed", lambda: installed.run("remove", hosts[1], "--node", hosts[0])[0] == 0)
+
+
+def a_member_is_found_at_its_tls_port() -> None:
+    if shutil.which("redis-cli") is None:
+        raise Skipped("no redis-cli")
+    port, = free_ports(1)
+    with Installed(None) as installed:
+        installed.must("create", "127.0.0.1:%d" % port)
+        installed.kill(port)
+        options = make_certificates(os.path.join(installed.home, "tls"))
+        conf = "%s/node-%d/avow.conf" % (installed.nodes, port)
+        with open(conf, "a") as f:
+            f.write("port 0\ntls-port %d\ntls-auth-clients no\n" % port)
+        with subprocess.Popen([SERVER, conf, *options]) as server:
+            try:
+                authority = options[options.index("--tls-ca-cert-file") + 1]
+                wait_for("no member is found", lambda: "leader" in installed.run("status", "--cacert", authority)[1])
+            finally:
+                server.kill()
+
+
+TESTS = [a_member_is_found_at_its_tls_port,
+         members_are_found_at_any_loopback_address,
+         a_secret_goes_to_new_nodes_and_stays_with_members,
          a_founder_that_lost_its_disk_creates_no_second_cluster,
          a_cluster_is_made_by_one_command, a_cluster_is_made_by_an_ordinary_user,
          any_member_is_asked_about_the_others,
