@@ -152,7 +152,8 @@ ask() { # node, command ...
     shift
     local limit=7
     case "$1 ${2:-}" in "RAFT ADD" | "RAFT REPLACE") limit=86400 ;; esac # the leader gives up when nothing moves
-    timeout $limit redis-cli -h 127.0.0.1 -p "$port" ${secure[@]+"${secure[@]}"} "$@" 2>/dev/null | tr -d '\r' || true
+    # --foreground: Ctrl-C reaches it, and it does not stay behind with the lock
+    timeout --foreground $limit redis-cli -h 127.0.0.1 -p "$port" ${secure[@]+"${secure[@]}"} "$@" 2>/dev/null | tr -d '\r' || true
 }
 
 is_alive() { # a zombie that nobody has waited for is not; by its state: a process's command line is empty for a

@@ -236,7 +236,29 @@ def a_member_is_found_at_its_tls_port() -> None:
                 server.kill()
 
 
-TESTS = [a_member_is_found_at_its_tls_port,
+def a_wait_for_a_copy_ends_at_ctrl_c() -> None:
+    """A redis-cli that stands for a member which answers all but RAFT REPLACE."""
+    with Installed(None) as installed:
+        asked, cli = os.path.join(installed.home, "asked"), os.path.join(installed.bin, "redis-cli")
+        with open(cli, "w") as f:
+            f.write("#!/bin/sh\ncase $* in *REPLACE*) echo $$ >%s.new; mv %s.new %s; exec sleep 300 ;; esac\n"
+                    "echo raft_peer_2:address=127.0.0.1:10002,voter=1,\n" % (asked, asked, asked))
+        os.chmod(cli, 0o755)
+        words = ["replace", "127.0.0.1:2", "127.0.0.1:3", "--node", "127.0.0.1:1", "--cacert", "none"]
+        with subprocess.Popen([os.path.join(installed.bin, "avow-cluster"), *words], start_new_session=True,
+                              env={"PATH": installed.bin + ":" + os.environ["PATH"], "HOME": installed.home}) as tool:
+            try:
+                wait_for("the member is not asked", lambda: os.path.exists(asked))
+                with open(asked) as f:
+                    group = os.getpgid(int(f.read()))
+                os.killpg(group, signal.SIGKILL)
+                assert group == tool.pid, "a terminal's signals do not reach it"
+            finally:
+                tool.kill()
+
+
+TESTS = [a_wait_for_a_copy_ends_at_ctrl_c,
+         a_member_is_found_at_its_tls_port,
          members_are_found_at_any_loopback_address,
          a_secret_goes_to_new_nodes_and_stays_with_members,
          a_founder_that_lost_its_disk_creates_no_second_cluster,
