@@ -438,16 +438,14 @@ start_all() {
 }
 
 start_one() {
-    local i running=0 members pid
+    local running members pid
     if pid=$(pid_of "$which"); then
         ! is_paused "$pid" || die "node $which is paused, let it go on: $again --resume $which"
         die "node $which runs already"
     fi
     [ -f "$(home_of "$which")/avow.conf" ] || die "node $which was never started; run $again"
     launch "$which"
-    for i in $(numbers); do
-        ! pid_of "$i" >/dev/null || running=$((running + 1))
-    done
+    running=$(($(running_beside "$which") + 1))
     members=$(member_count)
     if [ $((running * 2)) -gt "$members" ]; then
         wait_write "$which"
@@ -514,7 +512,7 @@ replace_node() {
     id=$(id_of "$which" "$speaker")
     [ -n "$id" ] || die "node $which is not a member as node $speaker knows it; add one: $again --add"
     [ "$(running_beside "$which")" -gt $(($(member_count) / 2)) ] ||
-        die "without node $which no majority of the $(member_count) nodes runs: start the others first"
+        die "without node $which no majority of the $(member_count) nodes runs: start or resume the others first"
     put_aside "$which"
     make_home "$which"
     launch "$which"
@@ -528,10 +526,10 @@ replace_node() {
     show_node "$which"
 }
 
-running_beside() {
-    local i count=0
+running_beside() { # a paused node is no part of a majority
+    local i pid count=0
     for i in $(numbers); do
-        [ "$i" = "$1" ] || ! pid_of "$i" >/dev/null || count=$((count + 1))
+        [ "$i" = "$1" ] || ! pid=$(pid_of "$i") || is_paused "$pid" || count=$((count + 1))
     done
     echo "$count"
 }

@@ -246,7 +246,20 @@ def nodes_die_come_back_stand_still_and_go_on_by_their_pages():
             keeper.wait()
 
 
-TESTS = [a_first_node_that_lost_its_data_founds_no_second_cluster,
+def a_paused_node_makes_no_majority() -> None:
+    with Stranger(3) as s:
+        s.call("--base-port", str(s.port))
+        s.call("--pause", "2")
+        wait_for("it does not stand still", lambda: "paused" in s.call("--status"))
+        s.call("--replace", "3", want=1, says=["no majority"])
+        assert not os.path.exists(os.path.join(s.dir, "node-3.removed"))
+        s.call("--kill", "1")
+        s.call("--kill", "3")
+        s.call("--start", "3", says=["1 of 3 nodes run"])
+
+
+TESTS = [a_paused_node_makes_no_majority,
+         a_first_node_that_lost_its_data_founds_no_second_cluster,
          a_stranger_starts_kills_stops_and_keeps_all_data, a_stranger_s_cluster_goes_over_to_tls,
          a_stranger_s_mistakes_are_explained,
          a_stranger_adds_removes_and_replaces_nodes,
