@@ -306,7 +306,13 @@ launch() {
     local child=$! i
     disown
     for ((i = 0; i < 200; i++)); do
-        [ -z "$(ask "$1" PING)" ] || return 0
+        if [ -n "$(ask "$1" PING)" ]; then
+            ! pid_of "$1" >/dev/null || return 0
+            kill "$child"
+            wait_gone "$child" 20 || true
+            die "node $1 wrote no $home/avow.pid, and was stopped. Is $dir a copy? Then mend the paths in" \
+                "node-*/avow.conf, or delete those files and run $again"
+        fi
         is_alive "$child" || {
             tail -q -n 5 "$home/avow.log" "$home/avow.out" >&2 2>/dev/null || true
             die "node $1 ended at once; its last words are above, more may be in $home/avow.log"

@@ -258,7 +258,24 @@ def a_paused_node_makes_no_majority() -> None:
         s.call("--start", "3", says=["1 of 3 nodes run"])
 
 
-TESTS = [a_paused_node_makes_no_majority,
+def a_copy_of_a_cluster_does_not_run_on_the_original_s_data() -> None:
+    with Stranger(1) as s:
+        s.call("--base-port", str(s.port), "--nodes", "1")
+        assert cli(s.port, "SET", "kept", "1") == "OK"
+        s.call("--stop")
+        copy = shutil.copytree(s.dir, os.path.join(s.top, "copy"))
+        try:
+            s.call(dir=copy, want=1, says=["a copy?"])
+            assert not cli(s.port, "PING")
+            os.unlink(os.path.join(copy, "node-1", "avow.conf"))
+            s.call(dir=copy, says=["leader"])
+            assert cli(s.port, "GET", "kept") == "1"
+        finally:
+            cli(s.port, "SHUTDOWN")
+
+
+TESTS = [a_copy_of_a_cluster_does_not_run_on_the_original_s_data,
+         a_paused_node_makes_no_majority,
          a_first_node_that_lost_its_data_founds_no_second_cluster,
          a_stranger_starts_kills_stops_and_keeps_all_data, a_stranger_s_cluster_goes_over_to_tls,
          a_stranger_s_mistakes_are_explained,
