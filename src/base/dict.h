@@ -1,7 +1,10 @@
 /* dict.h -- byte strings to whatever has one: a hash table of nodes that live in their owners.
  *
- *   slots[hash % size] -> node -> node        it doubles when nodes outnumber slots, shrinks with
- *                                             the next one added when they are less than an eighth
+ *   slots[low bits of the hash] -> node -> node
+ *
+ * It grows when nodes outnumber slots, and shrinks with the next one added when they are less than
+ * an eighth, by a bounded step each time (linear hashing): a slot from size on is not there yet,
+ * and its nodes are in the one that lacks its highest bit.
  *
  * The hash is keyed by a secret of the process: a client cannot make its names collide. Order is by
  * chance: not for apply. */
@@ -19,7 +22,8 @@ struct dict_node {
 
 struct dict {
     struct dict_node **slots;
-    size_t size, count; /* of slots (0 or a power of two), of nodes */
+    size_t size, count; /* of slots in use, of nodes */
+    size_t capacity;    /* of slots: size, rounded up to a power of two */
     struct bytes (*name)(const struct dict_node *node);
     uint8_t key[SIPHASH_KEY_SIZE];
 };
@@ -31,7 +35,7 @@ struct dict_node *dict_find(const struct dict *d, struct bytes name); /* or NULL
 /* Its name is not there yet. */
 void dict_add(struct dict *d, struct dict_node *node);
 void dict_remove(struct dict *d, struct dict_node *node);
-/* As dict_add() does: for one that is walked often, and may see no addition after many removals. */
+/* One step, as dict_add() does: for one that is walked often, and may see no more additions. */
 void dict_shrink(struct dict *d);
 
 /* All of them: first(d), next(d, node) ... NULL. The one in hand may be removed when its next was

@@ -791,6 +791,36 @@ static void a_dict_shrinks_to_what_is_left(void **state)
     dict_clear(&d);
 }
 
+static void a_large_dict_grows_and_shrinks_in_steps(void **state)
+{
+    (void)state;
+    enum { LEFT = 2000 };
+    static struct word words[40000];
+    struct dict d;
+    dict_init(&d, word_text);
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++) {
+        const size_t size = d.size;
+        snprintf(words[i].text, sizeof(words[i].text), "word %zu", i);
+        dict_add(&d, &words[i].node);
+        assert_in_range(d.size, d.count, size + 1024);
+        assert_ptr_equal(dict_find(&d, word_text(&words[i / 2].node)), &words[i / 2].node);
+    }
+    for (size_t i = LEFT; i < ARRAY_COUNT(words); i++)
+        dict_remove(&d, &words[i].node);
+    size_t steps = 0;
+    for (; d.size > (size_t)8 * LEFT; steps++) {
+        dict_shrink(&d);
+        size_t seen = 0;
+        for (struct dict_node *node = dict_first(&d); node != NULL; node = dict_next(&d, node)) {
+            assert_ptr_equal(dict_find(&d, word_text(node)), node);
+            seen++;
+        }
+        assert_int_equal(seen, LEFT);
+    }
+    assert_true(steps > 1);
+    dict_clear(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -824,6 +854,7 @@ int main(void)
         cmocka_unit_test(the_boot_clock_does_not_go_back),
         cmocka_unit_test(prng_rejects_the_lowest_numbers_that_would_bias_it),
         cmocka_unit_test(a_dict_shrinks_to_what_is_left),
+        cmocka_unit_test(a_large_dict_grows_and_shrinks_in_steps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
