@@ -209,8 +209,10 @@ static bool begin_reply(struct machine *m, const struct waiter *w, struct exec *
     x->client = NULL;
     if (!is_own(m, w) || w->record == NULL)
         return false;
-    if (o->host->waiter_begin(o->context, w->record, &x->reply, &x->client))
+    if (o->host->waiter_begin(o->context, w->record, &x->reply, &x->client)) {
+        x->reply.size_max = 0; /* it writes: a bound that one node knows may not stop it */
         return true;
+    }
     x->reply = (struct reply){.protocol = 2};
     x->client = NULL;
     return false;
@@ -346,10 +348,12 @@ static void serve_reader(struct machine *m, struct waiter *w, const struct waite
     struct wish block = {.ready = &name};
     x.block = &block;
     x.command = command_find(request.args, request.arg_count, NULL);
+    const size_t begin = reply_size_from(&x.reply, 0);
     if (exec_is_allowed(&x))
         command_execute(&x);
     if (block.waits)
         return;
+    reply_end_cut(&x, begin);
     void *record = w->record;
     waiters_remove(&m->waiters, w);
     o->host->waiter_end(o->context, record, &x.reply, x.command);

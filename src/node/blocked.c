@@ -120,7 +120,6 @@ static bool host_waiter_begin(void *context, void *record, struct reply *reply, 
     if (b->record.slot == NULL)
         return false;
     s->o.host->reply_begin(s->o.context, b->record.slot, reply, client);
-    reply->size_max = 0; /* it is served in apply */
     return true;
 }
 

@@ -186,7 +186,28 @@ def who_waits_is_served_at_once_on_every_node():
             assert sorted(took)[len(took) // 2] < 0.2, (node.number, took)
 
 
+def a_stream_read_that_waited_is_bounded_like_one_that_did_not() -> None:
+    """XREADGROUP writes: it is not cut on one node alone."""
+    with Cluster(namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.followers()[0]
+        node.call("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+        node.call("CONFIG", "SET", "client-output-buffer-limit", "normal 100000 0 0")
+        reader, consumer = Client(node.address), Client(node.address)
+        reader.send("XREAD", "BLOCK", 0, "STREAMS", "s", "$")
+        consumer.send("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", "s", ">")
+        wait_blocked(node, 2)
+        node.call("EVAL", "for i = 1, 100 do redis.call('XADD', KEYS[1], '*', 'f', ARGV[1]) end", 1, "s", "v" * 10000)
+        wait_blocked(node, 0)
+        assert node.call("XPENDING", "s", "g")[0] == 100
+        assert node.info("errorstats").get("errorstat_ERR") == "count=1"
+        reader.close()
+        consumer.close()
+        cluster.check_equal()
+        cluster.check_logs()
+
+
 TESTS = [none_of_a_hundred_is_popped_for_the_dead, a_quick_restart_serves_nobody_of_the_former_life,
          who_waits_is_served_after_the_leader_was_killed,
          without_a_majority_the_end_of_the_time_is_answered, a_client_of_another_node_is_unblocked,
-         who_waits_is_served_at_once_on_every_node]
+         who_waits_is_served_at_once_on_every_node, a_stream_read_that_waited_is_bounded_like_one_that_did_not]
