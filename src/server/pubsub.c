@@ -33,6 +33,8 @@ void pubsub_init(struct pubsub *p)
         dict_init(&p->topics[kind], name_of_node);
     prefix_index_init(&p->patterns);
     queue_init(&p->news);
+    queue_init(&p->heard);
+    queue_init(&p->told);
 }
 
 static void topic_free(struct pubsub *p, struct topic *t)
@@ -43,6 +45,8 @@ static void topic_free(struct pubsub *p, struct topic *t)
         prefix_index_remove(&p->patterns, &t->entry);
     if (t->is_news)
         queue_remove(&t->news_node);
+    if (t->remote_count > 0)
+        queue_remove(&t->heard_node);
     free(t->remotes);
     free(t);
 }
@@ -101,30 +105,24 @@ void pubsub_drop_unused(struct pubsub *p, struct topic *t)
 /* The one place where a topic's counts change. */
 static void count(struct pubsub *p, struct topic *t, int64_t local, int64_t remote)
 {
-    const bool was_active = topic_count(t) > 0;
+    const bool was_active = topic_count(t) > 0, was_told = t->local > 0;
     t->local += (uint64_t)local;
     t->remote += (uint64_t)remote;
     const bool is_active = topic_count(t) > 0;
     p->active[t->kind] += (uint64_t)is_active - (uint64_t)was_active;
-    if (local != 0 && !t->is_news) {
-        t->is_news = true;
-        queue_push_back(&p->news, &t->news_node);
+    if (local == 0 || t->is_news)
+        return;
+    if (was_told) {
+        queue_remove(&t->news_node);
+        p->told_count--;
     }
+    t->is_news = true;
+    queue_push_back(&p->news, &t->news_node);
 }
 
 void pubsub_tell_all(struct server *s)
 {
-    for (int kind = 0; kind < TOPIC_KINDS; kind++) {
-        const struct dict *topics = &s->pubsub.topics[kind];
-        struct dict_node *node = dict_first(topics);
-        for (; node != NULL; node = dict_next(topics, node)) {
-            struct topic *t = topic_of_node(node);
-            if (t->local == 0 || t->is_news)
-                continue;
-            t->is_news = true;
-            queue_push_back(&s->pubsub.news, &t->news_node);
-        }
-    }
+    s->pubsub.repeats_due = s->pubsub.told_count;
 }
 
 /* --- other nodes' counts ---------------------------------------------------------------------- */
@@ -141,6 +139,8 @@ static void remote_remove(struct server *s, struct topic *t, struct remote_count
 {
     count(&s->pubsub, t, 0, -(int64_t)remote->count);
     *remote = t->remotes[--t->remote_count];
+    if (t->remote_count == 0)
+        queue_remove(&t->heard_node);
 }
 
 void pubsub_note_remote(struct server *s, const struct topic_news *news)
@@ -157,6 +157,8 @@ void pubsub_note_remote(struct server *s, const struct topic_news *news)
         return;
     }
     if (remote == NULL) {
+        if (t->remote_count == 0)
+            queue_push_back(&s->pubsub.heard, &t->heard_node);
         t->remotes = xrealloc(t->remotes, (t->remote_count + 1) * sizeof(*t->remotes));
         remote = &t->remotes[t->remote_count++];
         *remote = (struct remote_count){.node = news->node};
@@ -167,17 +169,14 @@ void pubsub_note_remote(struct server *s, const struct topic_news *news)
 
 void pubsub_forget_node(struct server *s, uint64_t node)
 {
-    for (int kind = 0; kind < TOPIC_KINDS; kind++) {
-        const struct dict *topics = &s->pubsub.topics[kind];
-        struct dict_node *at = dict_first(topics), *next;
-        for (; at != NULL; at = next) {
-            next = dict_next(topics, at);
-            struct topic *t = topic_of_node(at);
-            struct remote_count *remote = remote_of(t, node);
-            if (remote != NULL)
-                remote_remove(s, t, remote);
-            pubsub_drop_unused(&s->pubsub, t);
-        }
+    struct queue_node *at = queue_first(&s->pubsub.heard), *next;
+    for (; at != NULL; at = next) {
+        next = queue_next(&s->pubsub.heard, at);
+        struct topic *t = container_of(at, struct topic, heard_node);
+        struct remote_count *remote = remote_of(t, node);
+        if (remote != NULL)
+            remote_remove(s, t, remote);
+        pubsub_drop_unused(&s->pubsub, t);
     }
 }
 

@@ -10,7 +10,8 @@
  *   keyspace events ----> the same (events.c)
  *
  * Counts told to clients are the cluster's. A topic's count is told to the other nodes in the turn
- * in which its first subscriber came or its last went, or the count changed. */
+ * in which its first subscriber came or its last went, or the count changed. All are repeated for
+ * a node that may have missed some. */
 
 #ifndef SERVER_PUBSUB_H
 #define SERVER_PUBSUB_H
@@ -36,8 +37,9 @@ struct remote_count {
 
 struct topic {
     struct dict_node node;
-    struct queue_node news_node; /* in pubsub.news while is_news */
-    struct prefix_entry entry;   /* of a pattern: in pubsub.patterns */
+    struct queue_node news_node;  /* in pubsub.news while is_news; else in .told while local > 0 */
+    struct queue_node heard_node; /* in pubsub.heard while remote_count > 0 */
+    struct prefix_entry entry;    /* of a pattern: in pubsub.patterns */
     struct queue subscriptions;
     struct remote_count *remotes;
     uint64_t local, remote;
@@ -70,7 +72,12 @@ struct pubsub {
     struct dict pairs;            /* struct subscription, by struct subscription_pair */
     uint64_t active[TOPIC_KINDS]; /* topics with a subscriber somewhere */
     uint64_t subscriptions;       /* of this node, all kinds */
-    struct queue news;            /* struct topic */
+    struct queue news, heard;     /* struct topic */
+    struct queue told;            /* the same; one that is repeated goes to the back */
+    size_t told_count;
+    size_t repeats_due;           /* so many from the front of told */
+    size_t repeated_bytes;        /* since the last cron */
+    uint64_t probe_us;            /* when the next probe for lost frames is due */
     struct pubsub_node nodes[PUBSUB_NODES_MAX];
     struct buf message[2], scratch; /* RESP2 and RESP3 of what is delivered */
     uint64_t published, relayed, lost; /* messages of ours; of others; notes of loss */
@@ -121,7 +128,7 @@ void pubsub_add_audience(struct server *s, const struct command *command, struct
 bool pubsub_relay_message(struct server *s, const struct message *m);
 /* Once in a turn, before the shard's: counts that have changed. */
 void pubsub_tell(struct server *s);
-/* Ten times a second: asks again what was lost; shrinks the tables. */
+/* Ten times a second: probes for losses, asks again what was lost; shrinks the tables. */
 void pubsub_cron(struct server *s);
 
 /* node has now count subscribers of a topic. */
@@ -133,7 +140,7 @@ struct topic_news {
 void pubsub_note_remote(struct server *s, const struct topic_news *news);
 /* Nobody subscribes at node any more, as far as we know. */
 void pubsub_forget_node(struct server *s, uint64_t node);
-void pubsub_tell_all(struct server *s); /* every count is news */
+void pubsub_tell_all(struct server *s); /* every count is to be repeated */
 void pubsub_drop_unused(struct pubsub *p, struct topic *t); /* frees it, if so */
 /* The shard's host calls it: enum relay_kind. */
 void pubsub_relayed(struct server *s, uint64_t node, enum relay_kind kind, struct bytes bytes);

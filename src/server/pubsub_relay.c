@@ -15,6 +15,11 @@
 #include "server/server.h"
 #include "server/uses.h"
 
+#define PROBE_EVERY_US 2000000
+/* All counts at once could be more than a link or its receiver holds: each repetition would lose
+ * frames, and cause the next. */
+#define REPEATED_BYTES_PER_CRON ((size_t)512 << 10)
+
 /* --- out -------------------------------------------------------------------------------------- */
 
 bool pubsub_relay_message(struct server *s, const struct message *m)
@@ -36,17 +41,17 @@ bool pubsub_relay_message(struct server *s, const struct message *m)
     return true;
 }
 
-static bool tell_count(struct server *s, const struct topic *t)
+static bool tell_count(struct server *s, uint8_t kind, struct bytes name, uint64_t count)
 {
     struct buf *b = &s->pubsub.scratch;
     buf_reset(b);
     buf_append_u8(b, RELAYED_COUNT);
-    buf_append_u8(b, t->kind);
-    buf_append_le32(b, (uint32_t)MIN(t->local, UINT32_MAX));
-    buf_append_le32(b, t->size);
-    if (t->size > SHARD_RELAY_MAX - b->size)
+    buf_append_u8(b, kind);
+    buf_append_le32(b, (uint32_t)MIN(count, UINT32_MAX));
+    buf_append_le32(b, (uint32_t)name.size);
+    if (name.size > SHARD_RELAY_MAX - b->size)
         return true; /* a name that no message could carry either */
-    buf_append_bytes(b, topic_name(t));
+    buf_append_bytes(b, name);
     return shard_relay(s->shard, 0, buf_bytes(b));
 }
 
@@ -55,18 +60,49 @@ static void end_news(struct server *s, struct pubsub *p, bool tells)
     struct queue_node *node;
     while ((node = queue_first(&p->news)) != NULL) {
         struct topic *t = container_of(node, struct topic, news_node);
-        if (tells && !tell_count(s, t))
+        if (tells && !tell_count(s, t->kind, topic_name(t), t->local))
             return; /* no room in this turn */
         queue_remove(node);
         t->is_news = false;
+        if (t->local > 0) {
+            queue_push_back(&p->told, node);
+            p->told_count++;
+        }
         pubsub_drop_unused(p, t);
+    }
+}
+
+static void repeat_counts(struct server *s)
+{
+    struct pubsub *p = &s->pubsub;
+    p->repeats_due = MIN(p->repeats_due, p->told_count);
+    for (; p->repeats_due > 0 && p->repeated_bytes < REPEATED_BYTES_PER_CRON; p->repeats_due--) {
+        struct topic *t = container_of(queue_first(&p->told), struct topic, news_node);
+        if (!tell_count(s, t->kind, topic_name(t), t->local))
+            return;
+        p->repeated_bytes += p->scratch.size;
+        queue_remove(&t->news_node);
+        queue_push_back(&p->told, &t->news_node);
     }
 }
 
 void pubsub_tell(struct server *s)
 {
+    if (s->shard != NULL && !s->status.is_relay_jammed)
+        repeat_counts(s);
     end_news(s, &s->pubsub, s->shard != NULL);
     end_news(s, &s->sentinel.pubsub, false);
+}
+
+/* A receiver sees that a frame was lost only by the number of the next one. So there always is a
+ * next one: the count of the channel with the empty name, which every version understands. */
+static void probe(struct server *s)
+{
+    if (s->shard == NULL || !shard_relays(s->shard) || s->now_us < s->pubsub.probe_us)
+        return;
+    const struct topic *t = pubsub_topic(s, TOPIC_CHANNEL, BYTES(""));
+    if (tell_count(s, TOPIC_CHANNEL, BYTES(""), t == NULL ? 0 : t->local))
+        s->pubsub.probe_us = s->now_us + PROBE_EVERY_US;
 }
 
 static struct pubsub_node *node_of(struct server *s, uint64_t node)
@@ -93,6 +129,8 @@ static void ask(struct server *s, uint64_t node)
 
 void pubsub_cron(struct server *s)
 {
+    s->pubsub.repeated_bytes = 0;
+    probe(s);
     const uint8_t request = RELAYED_ASK;
     for (size_t i = 0; i < PUBSUB_NODES_MAX && s->shard != NULL; i++) {
         struct pubsub_node *n = &s->pubsub.nodes[i];
@@ -169,6 +207,7 @@ void pubsub_relayed(struct server *s, uint64_t node, enum relay_kind kind, struc
     case RELAY_LOST:
         s->pubsub.lost++;
         pubsub_forget_node(s, node);
+        tell_all(s); /* its ASK may be among what is lost */
         ask(s, node);
         return;
     case RELAY_UP:

@@ -2,6 +2,7 @@
 import time
 
 from avow import Client, Cluster
+from http_tests import HttpCluster, order
 
 
 def with_cluster(test):
@@ -160,6 +161,23 @@ def the_keys_that_each_script_declares_are_tracked(cluster):
     listener.close()
 
 
+def counts_heal_after_the_last_frames_were_lost() -> None:
+    with HttpCluster(options=["--chaos", "yes"]) as cluster:
+        c = cluster.leader()
+        a, b = (node for node in cluster.nodes if node is not c)
+        listener = subscribe(a, "SUBSCRIBE", "old")
+        wait_count(b, "old", 1)
+        wait_count(c, "old", 1)
+        order(a, "cut", to=b.number)  # frames are dropped, the connections stay
+        listener.call("SUBSCRIBE", "new")
+        listener.call("UNSUBSCRIBE", "old")
+        wait_count(c, "old", 0)
+        order(a, "heal")
+        wait_count(b, "new", 1, seconds=30)
+        wait_count(b, "old", 0, seconds=30)
+        listener.close()
+
+
 TESTS = [a_message_comes_behind_what_it_speaks_of, messages_of_one_publisher_keep_their_order,
          counts_follow_subscribers_and_nodes, publish_in_a_script_counts_the_subscribers_of_all_nodes,
-         the_keys_that_each_script_declares_are_tracked]
+         the_keys_that_each_script_declares_are_tracked, counts_heal_after_the_last_frames_were_lost]

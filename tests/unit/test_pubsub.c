@@ -196,11 +196,109 @@ static void news_wait_for_room_and_are_not_lost(void **state)
     server_shard_host.relayed(w->server, 7, RELAY_UP, BYTES_NONE);
     pubsub_tell(w->server);
     assert_int_equal(fake.relayed.size, 2 * size);
+    w->server->pubsub.probe_us = UINT64_MAX;
     pubsub_cron(w->server);
     assert_int_equal(fake.relayed_to, 7);
     assert_int_equal(fake.relayed.size, 2 * size + 1);
     pubsub_cron(w->server);
     assert_int_equal(fake.relayed.size, 2 * size + 1);
+}
+
+static void expect_told(const char *name, uint32_t count)
+{
+    struct buf want = {0};
+    append_count(&want, TOPIC_CHANNEL, name, count);
+    assert_true(bytes_equal(buf_bytes(&want), buf_bytes(&fake.relayed)));
+    buf_clear(&want);
+    buf_reset(&fake.relayed);
+}
+
+static void a_quiet_node_sends_a_true_count_now_and_then(void **state)
+{
+    struct world *w = *state;
+    fake.has_peers = true;
+    pubsub_cron(w->server);
+    expect_told("", 0);
+    assert_int_equal(pubsub_subscribe(w->conn, TOPIC_CHANNEL, BYTES("")), 1);
+    pubsub_cron(w->server);
+    assert_int_equal(fake.relayed.size, 0);
+    w->server->now_us += 2000000;
+    pubsub_cron(w->server);
+    expect_told("", 1);
+}
+
+static void a_lost_frame_may_have_asked_for_counts(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "SUBSCRIBE a\r\n");
+    pubsub_tell(w->server);
+    expect_told("a", 1);
+    server_shard_host.relayed(w->server, 7, RELAY_LOST, BYTES_NONE);
+    pubsub_tell(w->server);
+    expect_told("a", 1);
+}
+
+static void subscribe_to_many(struct conn *c, uint32_t count, size_t name_size)
+{
+    char name[1000] = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        memcpy(name, &i, sizeof(i));
+        assert_int_equal(pubsub_subscribe(c, TOPIC_CHANNEL, bytes_of(name, name_size)), 1);
+    }
+}
+
+static void counts_are_repeated_in_portions_and_news_do_not_wait(void **state)
+{
+    struct world *w = *state;
+    subscribe_to_many(w->conn, 2000, 1000);
+    pubsub_tell(w->server);
+    const size_t all = fake.relayed.size;
+    buf_reset(&fake.relayed);
+    pubsub_tell_all(w->server);
+    pubsub_tell(w->server);
+    const size_t portion = fake.relayed.size;
+    assert_in_range(portion, 1, all / 3);
+    buf_reset(&fake.relayed);
+    send_text(w, "SUBSCRIBE a\r\n");
+    pubsub_tell(w->server);
+    expect_told("a", 1);
+    for (int i = 0; i < 10; i++) {
+        pubsub_cron(w->server);
+        pubsub_tell(w->server);
+    }
+    assert_int_equal(portion + fake.relayed.size, all);
+}
+
+/* What is told comes back as another node's. */
+static void repeated_counts_are_whole_while_subscribers_come_and_go(void **state)
+{
+    struct world *w = *state;
+    enum { NAMES = 40 };
+    static char name[60000]; /* few to a portion */
+    struct prng p;
+    prng_seed(&p, 1);
+    for (int round = 0; round < 10; round++) {
+        pubsub_forget_node(w->server, 7);
+        pubsub_tell_all(w->server);
+        for (int step = 0; step < 8; step++) {
+            for (int i = 0; i < 4; i++) {
+                name[0] = (char)prng_below(&p, NAMES);
+                if (prng_chance(&p, 1, 3))
+                    pubsub_unsubscribe(w->conn, TOPIC_CHANNEL, bytes_of(name, sizeof(name)));
+                else
+                    pubsub_subscribe(w->conn, TOPIC_CHANNEL, bytes_of(name, sizeof(name)));
+            }
+            pubsub_cron(w->server);
+            pubsub_tell(w->server);
+            relayed(w, 7, &fake.relayed);
+        }
+        for (int i = 0; i < NAMES; i++) {
+            name[0] = (char)i;
+            const struct message m = {TOPIC_CHANNEL, bytes_of(name, sizeof(name)), BYTES("x")};
+            assert_int_equal(pubsub_remote_receivers(w->server, &m),
+                             pubsub_local_receivers(w->server, &m));
+        }
+    }
 }
 
 static void counts_are_the_clusters(void **state)
@@ -329,6 +427,10 @@ int main(void)
         TEST(a_slow_subscriber_is_closed_by_its_own_limit),
         TEST(messages_and_counts_go_to_other_nodes),
         TEST(news_wait_for_room_and_are_not_lost),
+        TEST(a_quiet_node_sends_a_true_count_now_and_then),
+        TEST(a_lost_frame_may_have_asked_for_counts),
+        TEST(counts_are_repeated_in_portions_and_news_do_not_wait),
+        TEST(repeated_counts_are_whole_while_subscribers_come_and_go),
         TEST(counts_are_the_clusters),
         TEST(messages_of_other_nodes_reach_subscribers_here),
         TEST(any_bytes_of_a_node_are_survived),
