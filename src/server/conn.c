@@ -90,6 +90,14 @@ static void forget_id(struct conn *c)
     *at = c->next_of_id;
 }
 
+static void stop_observing(struct conn *c)
+{
+    tracking_off(c);
+    if (c->is_monitor)
+        queue_remove(&c->monitor_node);
+    c->is_monitor = false;
+}
+
 void conn_close(struct conn *c, const char *why)
 {
     if (c->state == CONN_CLOSED)
@@ -99,7 +107,8 @@ void conn_close(struct conn *c, const char *why)
     c->state = CONN_CLOSED;
     slots_forget(c);
     forget_id(c);
-    conn_forget_listening(c);
+    pubsub_forget_some(c); /* the rest in conns_leave() */
+    stop_observing(c);
     conn_socket_close(c);
     if (c->is_ready)
         queue_remove(&c->ready_node);
@@ -130,8 +139,24 @@ void conns_reap(struct server *s)
         steps_drop(c->steps);
         rdb_transfer_end(c->transfer);
         feed_free(c->feed);
+        if (pubsub_is_subscriber(c))
+            queue_push_back(&s->leaving, &c->node);
+        else
+            free(c);
+    }
+}
+
+bool conns_leave(struct server *s)
+{
+    if (queue_is_empty(&s->leaving))
+        return false;
+    struct conn *c = container_of(queue_first(&s->leaving), struct conn, node);
+    pubsub_forget_some(c);
+    if (!pubsub_is_subscriber(c)) {
+        queue_remove(&c->node);
         free(c);
     }
+    return true;
 }
 
 void conns_close(struct server *s)
@@ -139,6 +164,8 @@ void conns_close(struct server *s)
     while (!queue_is_empty(&s->conns))
         conn_close(container_of(queue_first(&s->conns), struct conn, node), "server ends");
     conns_reap(s);
+    while (conns_leave(s))
+        continue;
 }
 
 void conn_finish(struct conn *c)
@@ -178,10 +205,7 @@ void conn_push(struct conn *c, struct bytes bytes)
 void conn_forget_listening(struct conn *c)
 {
     pubsub_forget(c);
-    tracking_off(c);
-    if (c->is_monitor)
-        queue_remove(&c->monitor_node);
-    c->is_monitor = false;
+    stop_observing(c);
 }
 
 enum client_class conn_class(const struct conn *c)

@@ -189,6 +189,8 @@ bool conns_turn(struct server *s);
 /* The end of the turn: sends what there is, closes what is over its limits, frees the dead. */
 void conns_flush(struct server *s);
 void conns_reap(struct server *s);
+/* Ends some of the subscriptions that dead ones still have. false: there were none. */
+bool conns_leave(struct server *s);
 /* Ten times a second: idle ones, limits that last, memory. */
 void conns_cron(struct server *s);
 /* All that wait try again, as when a pause has ended. */

@@ -272,11 +272,17 @@ bool pubsub_unsubscribe(struct conn *c, enum topic_kind kind, struct bytes name)
 
 void pubsub_forget(struct conn *c)
 {
+    while (pubsub_is_subscriber(c))
+        pubsub_forget_some(c);
+}
+
+void pubsub_forget_some(struct conn *c)
+{
+    size_t left = SUBSCRIPTIONS_PER_TURN;
     for (int kind = 0; kind < TOPIC_KINDS; kind++) {
         const struct queue *own = &c->subscriber.subscriptions[kind];
-        struct queue_node *node;
-        while ((node = queue_first(own)) != NULL)
-            subscription_end(container_of(node, struct subscription, in_conn));
+        for (; left > 0 && !queue_is_empty(own); left--)
+            subscription_end(container_of(queue_first(own), struct subscription, in_conn));
     }
 }
 

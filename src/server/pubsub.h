@@ -28,6 +28,7 @@ struct server;
 
 #define TOPICS_MAX (1u << 20)        /* of one kind, other nodes' included */
 #define SUBSCRIPTIONS_MAX (1u << 20) /* of one connection */
+#define SUBSCRIPTIONS_PER_TURN 2048  /* ended of a closed one: a million take half a second */
 
 enum topic_kind { TOPIC_CHANNEL, TOPIC_PATTERN, TOPIC_SHARD, TOPIC_KINDS };
 
@@ -99,6 +100,7 @@ uint32_t pubsub_subscriptions_max(const struct conn *c);
 int pubsub_subscribe(struct conn *c, enum topic_kind kind, struct bytes name);
 bool pubsub_unsubscribe(struct conn *c, enum topic_kind kind, struct bytes name);
 void pubsub_forget(struct conn *c); /* all that it subscribes to */
+void pubsub_forget_some(struct conn *c); /* SUBSCRIPTIONS_PER_TURN at most */
 /* In the sense of Redis: in subscriber mode. */
 bool pubsub_is_subscriber(const struct conn *c);
 uint32_t pubsub_count(const struct conn *c); /* channels and patterns */

@@ -121,6 +121,7 @@ struct server {
     char shared_id[41];          /* server_shared_id(), as of the last cron */
 
     struct queue conns, ready, outgoing, dead;
+    struct queue leaving; /* reaped but for their subscriptions */
     struct queue lines[LINE_COUNT];
     struct intake intake;
     struct client_memory client_memory;

@@ -20,6 +20,7 @@ void server_init(struct server *s)
         queue_init(&s->lines[line]);
     intake_init(&s->intake);
     queue_init(&s->dead);
+    queue_init(&s->leaving);
     queue_init(&s->monitors);
     queue_init(&s->pendings);
     queue_init(&s->feeds);

@@ -301,6 +301,27 @@ static void repeated_counts_are_whole_while_subscribers_come_and_go(void **state
     }
 }
 
+static void many_subscriptions_of_a_closed_connection_end_in_slices(void **state)
+{
+    struct world *w = *state;
+    const struct pubsub *p = &w->server->pubsub;
+    const struct other first = take_second(w);
+    subscribe_to_many(first.conn, 5 * SUBSCRIPTIONS_PER_TURN, 4);
+    assert_int_equal(pubsub_subscribe(first.conn, TOPIC_PATTERN, BYTES("*")), 1);
+    close(first.client);
+    turn(w);
+    assert_int_equal(p->subscriptions, 4 * SUBSCRIPTIONS_PER_TURN + 1);
+    expect(w, "PUBLISH a x\r\n", ":1\r\n");
+    assert_true(conns_leave(w->server));
+    assert_int_equal(p->subscriptions, 3 * SUBSCRIPTIONS_PER_TURN + 1);
+    while (conns_leave(w->server))
+        continue;
+    expect(w, "PUBSUB CHANNELS\r\nPUBLISH a x\r\n", "*0\r\n:0\r\n");
+    pubsub_tell(w->server);
+    assert_int_equal(p->pairs.count + p->topics[TOPIC_CHANNEL].count, 0);
+    subscribe_to_many(w->conn, 3 * SUBSCRIPTIONS_PER_TURN, 4); /* for the end of the server */
+}
+
 static void counts_are_the_clusters(void **state)
 {
     struct world *w = *state;
@@ -431,6 +452,7 @@ int main(void)
         TEST(a_lost_frame_may_have_asked_for_counts),
         TEST(counts_are_repeated_in_portions_and_news_do_not_wait),
         TEST(repeated_counts_are_whole_while_subscribers_come_and_go),
+        TEST(many_subscriptions_of_a_closed_connection_end_in_slices),
         TEST(counts_are_the_clusters),
         TEST(messages_of_other_nodes_reach_subscribers_here),
         TEST(any_bytes_of_a_node_are_survived),
