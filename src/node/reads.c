@@ -348,6 +348,18 @@ enum outcome {
     WAITS_FOR_ROOM,  /* cold_await_room() */
 };
 
+static enum read_result try_read(struct shard *s, struct read_run *run)
+{
+    const struct shard_host *host = s->o.host;
+    if (host->read_begins == NULL)
+        return machine_read(s->machine, run);
+    host->read_begins(s->o.context);
+    const enum read_result result = machine_read(s->machine, run);
+    host->read_ends(s->o.context,
+                    result != READ_DONE && result != READ_WAITS && result != READ_IS_LONG);
+    return result;
+}
+
 static enum outcome run_read(struct shard *s, struct batch *b, const struct request *r,
                              struct record *record, enum run_mode mode)
 {
@@ -380,7 +392,7 @@ static enum outcome run_read(struct shard *s, struct batch *b, const struct requ
         .full_kinds = may_wait ? long_reads_full_kinds(s) : 0,
         .rehearsal = record->rehearsal,
     };
-    const enum read_result result = machine_read(s->machine, &run);
+    const enum read_result result = try_read(s, &run);
     const bool waits_for_source = result == READ_WANTS_SOURCE && mode == RUN_READY;
     if (waits_for_source)
         store_source(s, r);

@@ -67,6 +67,9 @@ struct shard_host {
     const char *(*read_moves)(void *context, struct reply_slot *slot);
     /* A read is about to run. true: a script before it has moved, and it follows to the log. */
     bool (*read_follows)(void *context, struct reply_slot *slot);
+    /* Around one run of a read. is_dropped: it has no reply, and may run again. Or both NULL. */
+    void (*read_begins)(void *context);
+    void (*read_ends)(void *context, bool is_dropped);
     /* The write that shard_prepare() has kept waiting may come; its client may be gone. */
     void (*prepared)(void *context, uint64_t client);
     struct exec_host exec;   /* changed, flushed, local: context is the same */

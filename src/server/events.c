@@ -1,15 +1,18 @@
 #include "server/events.h"
 
+#include "base/encode.h"
 #include "command/keyspec.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/object.h"
 
-void events_changed(struct server *s, const struct exec *x, const struct key_change *change)
+#define MISSES_BYTES_MAX ((size_t)1 << 20) /* more are told while their read runs */
+
+void events_changed(struct server *s, const struct key_change *change)
 {
     const uint32_t wanted = s->settings->notify_keyspace_events;
     if (change->name == NULL || !(wanted & change->event_class) || s->pubsub.subscriptions == 0)
         return;
-    if (!s->is_ready || (change->event_class == EVENT_KEY_MISS && x->client == NULL))
+    if (!s->is_ready)
         return;
     const struct bytes event = bytes_from_string(change->name);
     struct buf channel = {0};
@@ -62,6 +65,26 @@ static bool is_there(const struct exec *x, struct bytes key)
     return found;
 }
 
+static void tell_misses(struct server *s)
+{
+    struct reader misses;
+    reader_init(&misses, buf_bytes(&s->misses));
+    while (reader_left(&misses) > 0) {
+        const uint32_t db = reader_le32(&misses);
+        const struct bytes key = reader_sized(&misses);
+        events_changed(s, &(struct key_change){EVENT_KEY_MISS, "keymiss", db, key, NULL});
+    }
+    buf_clear(&s->misses);
+}
+
+static void note_miss(struct server *s, uint32_t db, struct bytes key)
+{
+    buf_append_le32(&s->misses, db);
+    buf_append_sized(&s->misses, key);
+    if (!s->holds_misses || s->misses.size > MISSES_BYTES_MAX)
+        tell_misses(s);
+}
+
 void events_begins(struct server *s, const struct exec *x)
 {
     if (!(s->settings->notify_keyspace_events & EVENT_KEY_MISS) || x->keyspace == NULL ||
@@ -74,8 +97,23 @@ void events_begins(struct server *s, const struct exec *x)
         return;
     for (size_t i = 0; i < keys.count; i++) {
         const struct bytes key = x->args[keys.keys[i].position];
-        const struct key_change miss = {EVENT_KEY_MISS, "keymiss", x->db, key, NULL};
         if (is_looked_for(x, &keys.keys[i]) && !is_there(x, key))
-            events_changed(s, x, &miss);
+            note_miss(s, x->db, key);
     }
+}
+
+void events_read_begins(struct server *s)
+{
+    s->holds_misses = true;
+}
+
+void events_read_ends(struct server *s, bool is_dropped)
+{
+    s->holds_misses = false;
+    if (s->misses.size == 0)
+        return;
+    if (is_dropped)
+        buf_clear(&s->misses);
+    else
+        tell_misses(s);
 }

@@ -6,9 +6,13 @@
 
 #include "server/server.h"
 
-void events_changed(struct server *s, const struct exec *x, const struct key_change *change);
+void events_changed(struct server *s, const struct key_change *change);
 /* A command of a client is about to run: "keymiss" for those of its keys that it looks for and that
  * are not there. */
 void events_begins(struct server *s, const struct exec *x);
+/* The misses of a read are told when it has ended, unless it is dropped: a script that comes to a
+ * write, or a read that meets an expired key, runs again and would tell them twice. */
+void events_read_begins(struct server *s);
+void events_read_ends(struct server *s, bool is_dropped);
 
 #endif

@@ -270,6 +270,16 @@ static bool host_read_follows(void *context, struct reply_slot *shard)
     return true;
 }
 
+static void host_read_begins(void *context)
+{
+    events_read_begins(context);
+}
+
+static void host_read_ends(void *context, bool is_dropped)
+{
+    events_read_ends(context, is_dropped);
+}
+
 /* One command may tell of several changes. */
 static void count_change(struct change_counts *changes, const struct exec *x)
 {
@@ -294,7 +304,7 @@ static void host_changed(void *context, const struct exec *x, const struct key_c
     if (change->event_class != EVENT_KEY_MISS)
         feeds_changed(s, change);
     tracking_changed(s, x, change);
-    events_changed(s, x, change);
+    events_changed(s, change);
 }
 
 static void host_begins(void *context, const struct exec *x)
@@ -441,6 +451,8 @@ const struct shard_host server_shard_host = {
     .is_late = host_is_late,
     .read_moves = host_read_moves,
     .read_follows = host_read_follows,
+    .read_begins = host_read_begins,
+    .read_ends = host_read_ends,
     .prepared = host_prepared,
     .exec = {.changed = host_changed,
              .flushed = host_flushed,

@@ -187,6 +187,8 @@ struct server {
     uint32_t part_errors_counted; /* of these, as in struct reply */
     size_t part_from;            /* and where its reply begins */
     struct script_trail script_trail;
+    struct buf misses; /* of the read that runs (events.h): db:4 size:4 key, for each */
+    bool holds_misses;
     struct queue monitors; /* struct conn */
     struct complaints tls_strangers; /* on the port without TLS */
 
