@@ -8,6 +8,7 @@
 
 #include "base/panic.h"
 #include "machine/follow.h"
+#include "server/cluster_nodes.h"
 #include "server/follow.h"
 #include "server/node.h"
 #include "server/pending.h"
@@ -203,9 +204,25 @@ void cluster_meet(struct server *s, struct conn *c, struct exec *x)
     submit(s, x, ADMIN_ADD, &what);
 }
 
+/* By the id that CLUSTER MYID gives, or by the number. */
 void cluster_forget(struct server *s, struct conn *c, struct exec *x)
 {
-    raft_remove(s, c, x);
+    if (x->args[2].size != SHA1_HEX_SIZE) {
+        raft_remove(s, c, x);
+        return;
+    }
+    if (local_refuse_in_exec(x))
+        return;
+    for (uint32_t i = 0; i < s->consensus.member_count; i++) {
+        const uint64_t node = s->consensus.members[i].node;
+        char id[SHA1_HEX_SIZE + 1];
+        cluster_node_name(s, node, id);
+        if (bytes_equal_nocase_string(x->args[2], id)) {
+            submit(s, x, ADMIN_REMOVE, &(struct admin){.node = node});
+            return;
+        }
+    }
+    reply_errorf(x, "ERR Unknown node %.*s", SHA1_HEX_SIZE, (const char *)x->args[2].data);
 }
 
 /* Said to the node that is to lead. FORCE asks for what Raft does by itself; TAKEOVER for what

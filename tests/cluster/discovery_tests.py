@@ -45,6 +45,18 @@ def each_node_may_have_any_ports() -> None:
         cluster.check_logs()
 
 
+def cluster_forget_takes_the_id_of_a_node() -> None:
+    with Cluster(3, namespaces=False, options=["--cluster-enabled", "yes"]) as cluster:
+        cluster.form()
+        first, _, last = cluster.nodes
+        name = last.call("CLUSTER", "MYID")
+        wait_for("it is not listed", lambda: name in first.call("CLUSTER", "NODES"))
+        last.kill()
+        assert refusal(first, "CLUSTER", "FORGET", "f" * 40) == "ERR Unknown node " + "f" * 40
+        assert first.call("CLUSTER", "FORGET", name) == b"OK"
+        wait_for("it is still a member", lambda: first.info("raft")["raft_voters"] == "2")
+
+
 def sentinel_names_a_node_that_announces_no_host() -> None:
     """Alone, it has no peer to tell it its address."""
     with Cluster(1, options=["--bind", "0.0.0.0", "--announce-host", ""]) as cluster:
@@ -246,4 +258,4 @@ TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_add
          an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password,
          a_sentinel_client_with_a_password_passes_over_a_node_that_sheds,
          a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is,
-         a_switch_is_told_over_tls_with_the_ports_of_tls]
+         a_switch_is_told_over_tls_with_the_ports_of_tls, cluster_forget_takes_the_id_of_a_node]
