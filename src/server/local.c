@@ -134,6 +134,7 @@ const struct local_row local_rows[] = {
     {"sentinel|replicas", local_sentinel, false, false},
     {"sentinel|sentinels", local_sentinel, false, false},
     {"sentinel|slaves", local_sentinel, false, false},
+    {"cluster|count-failure-reports", local_cluster, false, false},
     {"cluster|countkeysinslot", local_cluster, false, false},
     {"cluster|getkeysinslot", local_cluster, false, false},
     {"cluster|help", local_cluster, false, false},

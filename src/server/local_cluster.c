@@ -93,7 +93,7 @@ static void describe_node(const struct server *s, const struct cluster_node *n, 
                           struct buf *text)
 {
     buf_printf(text, "%s %s:%u@%u %s%s %s 0 0 %llu connected%s\n", n->id, n->host, n->port,
-               (unsigned)n->port + 10000, n->is_self ? "myself," : "",
+               n->member->address.port, n->is_self ? "myself," : "",
                n->is_leader ? "master" : "slave", n->is_leader ? "-" : leader,
                (unsigned long long)s->status.term, n->is_leader ? " 0-16383" : "");
 }
@@ -439,8 +439,9 @@ void local_cluster(struct server *s, struct conn *c, struct exec *x)
         slot_stats(s, x);
     else if (arg_is(x, 1, "help"))
         reply_cluster_help(x);
-    else if (arg_is(x, 1, "links") || arg_is(x, 1, "count-failure-reports") ||
-             arg_is(x, 1, "getslotmigrations") ||
+    else if (arg_is(x, 1, "count-failure-reports"))
+        reply_int64(x, 0);
+    else if (arg_is(x, 1, "links") || arg_is(x, 1, "getslotmigrations") ||
              (arg_is(x, 1, "migration") && arg_is(x, 2, "status")))
         reply_array(x, 0);
     else if (arg_is(x, 1, "cancelslotmigrations"))

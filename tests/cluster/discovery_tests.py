@@ -38,6 +38,8 @@ def each_node_may_have_any_ports() -> None:
         wait_for("wrong ports", lambda: all(ports_in(node.call("CLUSTER", "NODES").decode()) == ports for node in cluster.nodes), 10)
         for asked in secure:
             node = asked.node
+            assert {int(port) for port in re.findall(rb"@(\d+)", node.call("CLUSTER", "NODES"))} == {*peer_ports.values()}
+            assert node.call("CLUSTER", "COUNT-FAILURE-REPORTS", node.call("CLUSTER", "MYID")) == 0
             assert {int(told[b"port"]) for kind in ("MASTERS", "REPLICAS") for told in sentinel_list(node, kind)} <= ports
             assert {int(told[1]) for told in node.call("ROLE")[2]} == ports - {node.port}
             assert {int(told[b"port"]) for told in sentinel_list(node, "SENTINELS")} == {*sentinel_ports.values()} - {sentinel_ports[node]}
