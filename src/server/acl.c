@@ -172,26 +172,54 @@ static bool may_listen(struct conn *c, const struct acl_user *u)
     return true;
 }
 
+static bool listens(const struct conn *c)
+{
+    return pubsub_is_subscriber(c) || c->is_monitor || c->tracker.is_on;
+}
+
+static bool has_user(const struct conn *c)
+{
+    return c->session.user != ACL_NODE_USER && !c->is_sentinel;
+}
+
+void server_acl_silence(struct server *s)
+{
+    const uint64_t before = s->acl_silenced_version;
+    s->acl_silenced_version = acl_version(s->acl);
+    if (s->acl_silenced_version == before)
+        return;
+    struct queue_node *node = queue_first(&s->conns);
+    for (; node != NULL; node = queue_next(&s->conns, node)) {
+        struct conn *c = container_of(node, struct conn, node);
+        if (!listens(c) || !has_user(c))
+            continue;
+        const struct acl_user *u = conn_user(c);
+        if (u != NULL && (acl_user_is_free(u) || may_listen(c, u)))
+            continue;
+        conn_forget_listening(c);
+        c->is_silenced = true;
+    }
+}
+
 void server_acl_turn(struct server *s)
 {
     const uint64_t version = acl_version(s->acl);
     if (s->acl_version == version)
         return;
     s->acl_version = version;
+    server_acl_silence(s);
     struct queue_node *next, *node = queue_first(&s->conns);
     for (; node != NULL; node = next) {
         struct conn *c = container_of(node, struct conn, node);
         next = queue_next(&s->conns, node);
-        if (c->session.user == ACL_NODE_USER || c->is_sentinel)
+        if (!has_user(c))
             continue;
         const struct acl_user *u = conn_user(c);
-        if (u != NULL && (acl_user_is_free(u) || may_listen(c, u)))
+        if (u != NULL && !c->is_silenced)
             continue;
-        if (c->out.size == 0 || c->blocked != NULL || c->feed != NULL || c->transfer != NULL) {
+        if (c->out.size == 0 || c->blocked != NULL || c->feed != NULL || c->transfer != NULL)
             conn_close(c, u == NULL ? "its user was deleted" : "lost the right to its channels");
-            continue;
-        }
-        conn_forget_listening(c);
-        conn_finish(c); /* it may have done that itself, and gets its reply */
+        else
+            conn_finish(c); /* it may have done that itself, and gets its reply */
     }
 }

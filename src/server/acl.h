@@ -48,8 +48,11 @@ bool acl_permits(struct conn *c, const struct command *command, const struct byt
 /* Nothing is asked of who connects. */
 bool acl_is_open(const struct server *s);
 
-/* After the shard's turn: connections whose user is gone, or may not hear any more what they
- * subscribe to, are closed. */
+/* Before anything is pushed, since one turn may apply a change of users and what follows it:
+ * connections whose user is gone, or may not hear any more what they subscribe to, stop listening.
+ * Cheap while no user has changed. */
+void server_acl_silence(struct server *s);
+/* After the shard's turn: those connections, and all others of users that are gone, are closed. */
 void server_acl_turn(struct server *s);
 
 #endif

@@ -147,6 +147,7 @@ struct conn {
     bool is_readable, reads_enabled, writes_enabled;
     bool is_ready, has_output, is_large; /* is in the queue of that name */
     bool waits;                 /* a request stays unparsed until slots drain, or room comes */
+    bool is_silenced;           /* server_acl_silence(): it is to be closed */
     bool was_authenticated;     /* before a RESET: its replies from then may still be unsent */
     bool is_monitor;
     bool is_follower;           /* the reader of the server that the cluster follows (follow.h) */

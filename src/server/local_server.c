@@ -243,6 +243,7 @@ void monitor_line(const struct server *s, struct buf *to, const struct monitored
 
 void monitor_send(struct server *s, struct bytes lines)
 {
+    server_acl_silence(s);
     struct queue_node *node = queue_first(&s->monitors);
     for (; node != NULL; node = queue_next(&s->monitors, node))
         conn_push(container_of(node, struct conn, monitor_node), lines);

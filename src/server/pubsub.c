@@ -362,6 +362,7 @@ static uint64_t deliver_tls(struct pubsub *p, const struct topic *t, const struc
 
 uint64_t pubsub_deliver(struct server *s, const struct message *m)
 {
+    server_acl_silence(s);
     return s->pubsub.subscriptions == 0 ? 0 : for_topics(&s->pubsub, m, deliver_all);
 }
 

@@ -303,6 +303,7 @@ static void host_changed(void *context, const struct exec *x, const struct key_c
     }
     if (change->event_class != EVENT_KEY_MISS)
         feeds_changed(s, change);
+    server_acl_silence(s);
     tracking_changed(s, x, change);
     events_changed(s, change);
 }

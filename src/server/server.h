@@ -103,6 +103,7 @@ struct server {
     const struct acl *acl;       /* the users, as of this turn */
     struct acl *first_acl;       /* while there is no shard */
     uint64_t acl_version;        /* for which connections were looked at */
+    uint64_t acl_silenced_version; /* the same of server_acl_silence() */
     struct acl_log acl_log;
     struct guesses guesses;
     struct shard_status status;  /* as of this turn */

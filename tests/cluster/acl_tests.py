@@ -134,6 +134,36 @@ def a_client_that_reads_slowly_hears_nothing_new_once_its_right_is_gone():
         assert b'"secret" "1"' not in monitor.socket.makefile("rb").read()
 
 
+def nothing_is_pushed_of_what_follows_the_loss_of_a_right() -> None:
+    """Also when a node applies the change and what follows it in one turn."""
+    def scenario(cluster: Cluster) -> None:
+        first = cluster.nodes[0]
+        root = Client(first.address)
+        root.call("CONFIG", "SET", "notify-keyspace-events", "KA")
+        for change, then in ((("SETUSER", "u", "resetchannels"), ("PUBLISH", "news", "secret")),
+                             (("DELUSER", "u"), ("SET", "secret", 1))):
+            root.call("ACL", "SETUSER", "u", "on", ">p", "+@all", "~*", "&*")
+            clients = [login(node, "u", "p") for node in cluster.nodes]
+            for client in clients:
+                client.call("PSUBSCRIBE", "*")
+            for words in (("MULTI",), ("ACL", *change), then, ("EXEC",)):
+                root.call(*words)
+            for client in clients:
+                assert b"secret" not in client.buffer + client.socket.makefile("rb").read()
+
+        root.call("ACL", "SETUSER", "u", "on", ">p", "+@all", "~*", "&*")
+        tracker, monitor, told = login(first, "u", "p"), login(first, "u", "p"), Client(first.address)
+        tracker.call("CLIENT", "TRACKING", "ON", "REDIRECT", told.call("CLIENT", "ID"))
+        tracker.call("GET", "secret")
+        told.call("SUBSCRIBE", "__redis__:invalidate")
+        monitor.call("MONITOR")
+        for words in (("MULTI",), ("ACL", "DELUSER", "u"), ("EVAL", "redis.call('set', 'sec' .. 'ret', 2)", 0), ("EXEC",)):
+            root.call(*words)
+        assert b"secret" not in monitor.buffer + monitor.socket.makefile("rb").read()
+        assert told.call("PING") == [b"pong", b""]
+    with_three(scenario)
+
+
 def say_passwords(node):
     """In all the ways in which a request may bring one into the log; each is answered as ever."""
     client = Client(node.address)
@@ -304,6 +334,7 @@ TESTS = [
     a_database_that_is_forbidden_is_so_on_every_way,
     connections_of_a_deleted_user_are_closed_on_every_node,
     a_client_that_reads_slowly_hears_nothing_new_once_its_right_is_gone,
+    nothing_is_pushed_of_what_follows_the_loss_of_a_right,
     users_outlive_a_kill_and_no_file_has_their_password,
     requirepass_is_the_default_users_password_on_all_nodes,
     what_is_changed_on_one_node_counts_on_the_others_at_once,
