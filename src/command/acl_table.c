@@ -78,7 +78,7 @@ static void set(struct acl *a, struct acl_user *u)
     a->users[place] = a->by_id[by_id] = u;
     if (u->id == ACL_DEFAULT_USER)
         a->default_user = u;
-    a->version++;
+    u->version = ++a->version;
 }
 
 static void empty(struct acl *a)

@@ -61,6 +61,7 @@ struct acl_selector {
 struct acl_user {
     struct bytes name; /* owned */
     uint32_t id;
+    uint64_t version; /* acl_version() since which it is as it is */
     bool is_on, has_no_password;
     bool skips_sanitize, wants_sanitize; /* was told so; both false: never */
     struct acl_list passwords; /* SHA-256 in hex */

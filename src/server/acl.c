@@ -194,7 +194,7 @@ void server_acl_silence(struct server *s)
         if (!listens(c) || !has_user(c))
             continue;
         const struct acl_user *u = conn_user(c);
-        if (u != NULL && (acl_user_is_free(u) || may_listen(c, u)))
+        if (u != NULL && (u->version <= before || acl_user_is_free(u) || may_listen(c, u)))
             continue;
         conn_forget_listening(c);
         c->is_silenced = true;

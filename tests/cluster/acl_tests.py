@@ -164,6 +164,21 @@ def nothing_is_pushed_of_what_follows_the_loss_of_a_right() -> None:
     with_three(scenario)
 
 
+def a_change_of_one_user_leaves_the_subscriptions_of_others_unexamined() -> None:
+    """That costs subscriptions times patterns. Shown by one that its user could not have made: it stays, as in Redis."""
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("ACL", "SETUSER", "u", "on", ">p", "+@all")
+        client = Client(node.address)
+        for words in (("MULTI",), ("SUBSCRIBE", "news"), ("AUTH", "u", "p"), ("EXEC",)):
+            client.call(*words)
+        node.call("ACL", "SETUSER", "other", "on")
+        assert node.call("PUBLISH", "news", 1) == 1
+        node.call("ACL", "SETUSER", "u", "&other")
+        assert node.call("PUBLISH", "news", 2) == 0
+
+
 def say_passwords(node):
     """In all the ways in which a request may bring one into the log; each is answered as ever."""
     client = Client(node.address)
@@ -335,6 +350,7 @@ TESTS = [
     connections_of_a_deleted_user_are_closed_on_every_node,
     a_client_that_reads_slowly_hears_nothing_new_once_its_right_is_gone,
     nothing_is_pushed_of_what_follows_the_loss_of_a_right,
+    a_change_of_one_user_leaves_the_subscriptions_of_others_unexamined,
     users_outlive_a_kill_and_no_file_has_their_password,
     requirepass_is_the_default_users_password_on_all_nodes,
     what_is_changed_on_one_node_counts_on_the_others_at_once,
