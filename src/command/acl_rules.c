@@ -685,10 +685,8 @@ static void put_selector(struct buf *row, const struct acl_selector *s)
         put_rule(row, "", s->rules.items[i].text);
 }
 
-void acl_user_encode(const struct acl_user *u, struct buf *row)
+static void put_root(struct buf *row, const struct acl_user *u)
 {
-    buf_append_u8(row, ROW_FORMAT);
-    buf_append_le32(row, u->id);
     if (u->is_on)
         put_rule(row, "on", BYTES_NONE);
     if (u->skips_sanitize)
@@ -700,10 +698,58 @@ void acl_user_encode(const struct acl_user *u, struct buf *row)
     for (uint32_t i = 0; i < u->passwords.count; i++)
         put_rule(row, "#", u->passwords.items[i].text);
     put_selector(row, &u->selectors[0]);
+}
+
+void acl_user_encode(const struct acl_user *u, struct buf *row)
+{
+    buf_append_u8(row, ROW_FORMAT);
+    buf_append_le32(row, u->id);
+    put_root(row, u);
     for (uint32_t i = 1; i < u->selector_count; i++) {
         put_rule(row, "(", BYTES_NONE);
         put_selector(row, &u->selectors[i]);
     }
+}
+
+/* So that add_selector_rules() reads it as it is. */
+static void append_word(struct buf *text, struct bytes word)
+{
+    const bool is_plain = !has_blanks(word) && memchr(word.data, '"', word.size) == NULL &&
+                          memchr(word.data, '\'', word.size) == NULL;
+    if (is_plain) {
+        buf_append_bytes(text, word);
+        return;
+    }
+    buf_append_u8(text, '"');
+    for (size_t i = 0; i < word.size; i++)
+        buf_printf(text, "\\x%02x", bytes_data(word)[i]);
+    buf_append_u8(text, '"');
+}
+
+static void put_in_parentheses(struct buf *rules, const struct acl_selector *s)
+{
+    struct buf own = {0}, text = {0};
+    struct reader r;
+    put_selector(&own, s);
+    buf_append_string(&text, "(resetchannels");
+    for (reader_init(&r, buf_bytes(&own)); reader_left(&r) > 0;) {
+        const uint32_t size = reader_le32(&r);
+        buf_append_u8(&text, ' ');
+        append_word(&text, reader_bytes(&r, size));
+    }
+    buf_append_u8(&text, ')');
+    put_rule(rules, "", buf_bytes(&text));
+    buf_clear(&own);
+    buf_clear(&text);
+}
+
+void acl_user_rules(const struct acl_user *u, struct buf *rules)
+{
+    put_rule(rules, "reset", BYTES_NONE);
+    put_rule(rules, "resetchannels", BYTES_NONE); /* whatever acl-pubsub-default says */
+    put_root(rules, u);
+    for (uint32_t i = 1; i < u->selector_count; i++)
+        put_in_parentheses(rules, &u->selectors[i]);
 }
 
 /* A rule of a row: those behind "(" are that selector's. */

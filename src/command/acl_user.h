@@ -91,6 +91,10 @@ bool acl_rules_are_ahead(const struct bytes *rules, uint32_t count, uint32_t lev
 void acl_user_encode(const struct acl_user *u, struct buf *row);
 struct acl_user *acl_user_decode(struct bytes name, struct bytes row);
 
+/* Rules of ACL SETUSER that make any user into u, each behind its size (le32). Unlike the words
+ * of ACL LIST they name the commands and categories that u was given, and no others. */
+void acl_user_rules(const struct acl_user *u, struct buf *rules);
+
 /* Whether password opens it: takes equally long wherever it differs. */
 bool acl_user_opens(const struct acl_user *u, struct bytes password);
 

@@ -1,6 +1,5 @@
 /* config_users.c -- see config_users.h. */
 
-#define _GNU_SOURCE /* memmem() */
 #include "server/config_users.h"
 
 #include <stdlib.h>
@@ -97,33 +96,12 @@ static void add_word(struct buf *words, struct bytes word)
     buf_append_bytes(words, word);
 }
 
-/* "(...)" of a selector is one word. Selectors come last, and their patterns may hold ")". */
-static void add_rules(struct buf *words, struct bytes text)
-{
-    const char *next = text.data, *end = next + text.size;
-    while (next < end) {
-        const char *between = *next == '(' ? " (" : " ";
-        const char *stop = memmem(next, (size_t)(end - next), between, strlen(between));
-        stop = stop == NULL ? end : stop;
-        if (stop > next)
-            add_word(words, bytes_of(next, (size_t)(stop - next)));
-        next = stop + (stop < end);
-    }
-}
-
 void config_user_command(const struct config *c, size_t n, struct buf *words)
 {
-    struct buf text = {0};
-    struct acl_phrases *known = xcalloc(1, sizeof(*known));
-    acl_user_describe(user_at(c, n), known, &text);
-    acl_phrases_clear(known);
-    free(known);
     add_word(words, BYTES("acl"));
     add_word(words, BYTES("setuser"));
     add_word(words, c->users[n]->name);
-    add_word(words, BYTES("reset"));
-    add_rules(words, buf_bytes(&text));
-    buf_clear(&text);
+    acl_user_rules(user_at(c, n), words);
 }
 
 bool config_users_are_in(const struct config *c, const struct acl *acl, struct bytes *name)

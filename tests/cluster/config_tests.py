@@ -201,6 +201,19 @@ def a_user_that_a_new_cluster_refuses_is_named() -> None:
         assert node.call("ACL", "USERS") == [b"ann", b"default"]
 
 
+def users_of_a_file_arrive_by_their_own_rules() -> None:
+    """Not by the words of ACL LIST, which may be no valid rules, or name a category that later versions add to."""
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        start_with(node, write(node, "redis.conf", """user ann on %R~* %W~* ~a +get
+            user bob on "(+get '~it\\\\'s')" "(+set ~a)b)"\n"""))
+        cluster.wait_writable()
+        assert node.call("ACL", "DRYRUN", "ann", "GET", "k") == b"OK"
+        assert node.call("ACL", "DRYRUN", "bob", "GET", "it's") == b"OK"
+        assert node.call("ACL", "DRYRUN", "bob", "SET", "a)b", 1) == b"OK"
+        assert b"no permissions" in node.call("ACL", "DRYRUN", "bob", "GET", "its")
+
+
 def a_running_cluster_gets_more_databases() -> None:
     with Cluster(2, namespaces=False) as cluster:
         cluster.form()
@@ -300,5 +313,6 @@ TESTS = [the_cache_grows_and_shrinks_while_the_node_runs,
          a_secret_with_what_an_editor_added_begins_no_cluster,
          a_rewritten_file_keeps_owner_and_mode_behind_a_link,
          a_keep_alive_of_a_day_does_not_fill_the_log,
+         users_of_a_file_arrive_by_their_own_rules,
          a_lowered_maxclients_is_shown,
          a_node_goes_to_the_background_when_it_serves]

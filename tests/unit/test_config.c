@@ -358,6 +358,36 @@ static void users_of_files_are_what_a_cluster_begins_with(void **state)
                      "category name in ACL");
 }
 
+/* The words behind ACL SETUSER for the user of a line of aclfile. */
+static void check_user(const char *line, const char *want)
+{
+    struct config c;
+    struct error e = {0};
+    struct buf command = {0}, text = {0};
+    struct bytes words[16];
+    config_init(&c);
+    assert_int_equal(config_add_acl_line(&c, bytes_from_string(line), "here", &e), STATUS_OK);
+    config_user_command(&c, 0, &command);
+    const size_t count = config_words(buf_bytes(&command), words, ARRAY_COUNT(words));
+    for (size_t i = 2; i < count; i++)
+        buf_printf(&text, "%s%.*s", i > 2 ? " " : "", (int)words[i].size,
+                   (const char *)words[i].data);
+    buf_append_u8(&text, 0);
+    assert_string_equal((const char *)buf_data(&text), want);
+    buf_clear(&text);
+    buf_clear(&command);
+    config_clear(&c);
+}
+
+#define FIRST_RULES " reset resetchannels sanitize-payload "
+
+/* With +@hyperloglog it would get the commands that a later version adds there. */
+static void a_user_of_a_file_gets_no_category_that_it_does_not_name(void **state)
+{
+    (void)state;
+    check_user("user ann +pfadd +pfcount +pfmerge", "ann" FIRST_RULES "+pfadd +pfcount +pfmerge");
+}
+
 static void all_mistakes_of_a_file_are_told_at_once(void **state)
 {
     (void)state;
@@ -791,6 +821,7 @@ int main(void)
         cmocka_unit_test(errors_name_line_and_directive),
         cmocka_unit_test(settings_that_cannot_be_are_refused),
         cmocka_unit_test(users_of_files_are_what_a_cluster_begins_with),
+        cmocka_unit_test(a_user_of_a_file_gets_no_category_that_it_does_not_name),
         cmocka_unit_test(all_mistakes_of_a_file_are_told_at_once),
         cmocka_unit_test(files_include_others),
         cmocka_unit_test(percentiles_are_shown_as_they_were_written),
