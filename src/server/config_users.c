@@ -8,8 +8,6 @@
 #include "base/panic.h"
 #include "command/acl_user.h"
 
-#define RULES_MAX 4096 /* of one user */
-
 /* NULL: why tells which rule is wrong. */
 static struct acl_user *make_user(const struct bytes *words, size_t count, bool all_channels,
                                   struct buf *why)
@@ -60,23 +58,52 @@ enum status config_add_user(struct config *c, const struct bytes *words, size_t 
     return right ? STATUS_OK : STATUS_INVALID;
 }
 
+static void add_word(struct buf *words, struct bytes word)
+{
+    buf_append_le32(words, (uint32_t)word.size);
+    buf_append_bytes(words, word);
+}
+
+/* As config_split(), but a quote is a character like any other. */
+static void split_at_blanks(struct bytes line, struct buf *words, size_t *count)
+{
+    *count = 0;
+    for (size_t begin = 0, i = 0; i <= line.size; i++) {
+        if (i < line.size && bytes_data(line)[i] != ' ' && bytes_data(line)[i] != '\t')
+            continue;
+        if (i > begin) {
+            add_word(words, bytes_of(bytes_data(line) + begin, i - begin));
+            (*count)++;
+        }
+        begin = i + 1;
+    }
+}
+
+static enum status add_user_of_line(struct config *c, struct bytes words, size_t count,
+                                    struct error *e)
+{
+    struct bytes *word = xcalloc(count + 1, sizeof(*word));
+    const bool is_user = config_words(words, word, count) > 0 && bytes_equal(*word, BYTES("user"));
+    const enum status status =
+        is_user ? config_add_user(c, word + 1, count - 1, e)
+                : fail(e, STATUS_INVALID, "'user NAME RULE ...' is expected");
+    free(word);
+    return status;
+}
+
+/* Redis neither writes nor reads quotes here. A line that is valid only with them may have them. */
 enum status config_add_acl_line(struct config *c, struct bytes line, const char *where,
                                 struct error *e)
 {
-    struct buf words = {0};
+    struct buf plain = {0}, unquoted = {0};
     struct error why = {0};
-    struct bytes *word = xcalloc(RULES_MAX, sizeof(*word));
     size_t count;
-    enum status status = STATUS_INVALID;
-    if (!config_split(line, &words, &count) || count > RULES_MAX)
-        (void)!fail(&why, STATUS_INVALID, "unbalanced quotes, or more than %d rules", RULES_MAX);
-    else if (config_words(buf_bytes(&words), word, RULES_MAX) == 0 ||
-             !bytes_equal(word[0], BYTES("user")))
-        (void)!fail(&why, STATUS_INVALID, "'user NAME RULE ...' is expected");
-    else
-        status = config_add_user(c, word + 1, count - 1, &why);
-    free(word);
-    buf_clear(&words);
+    split_at_blanks(line, &plain, &count);
+    enum status status = add_user_of_line(c, buf_bytes(&plain), count, &why);
+    if (status != STATUS_OK && config_split(line, &unquoted, &count))
+        status = add_user_of_line(c, buf_bytes(&unquoted), count, &why);
+    buf_clear(&plain);
+    buf_clear(&unquoted);
     return status == STATUS_OK ? status : fail(e, status, "%s: %s", where, why.text);
 }
 
@@ -88,12 +115,6 @@ void config_clear_users(struct config *c)
     }
     free(c->users_with_channels);
     free(c->users);
-}
-
-static void add_word(struct buf *words, struct bytes word)
-{
-    buf_append_le32(words, (uint32_t)word.size);
-    buf_append_bytes(words, word);
 }
 
 void config_user_command(const struct config *c, size_t n, struct buf *words)

@@ -237,8 +237,10 @@ static bool initial_applied(struct server *s)
         return false;
     s->founding_late_us = UINT64_MAX;
     log_error("server", "no client is served until a setting or user of the file is in force",
-              "name=\"%.*s\" limits=\"%d users, no blank in a name; databases can only grow\"",
-              (int)MIN(name.size, 100), (const char *)name.data, ACL_USERS_MAX);
+              "name=\"%.*s\" limits=\"%d users with %zu bytes of rules each, no blank in a name; "
+              "databases can only grow\"",
+              (int)MIN(name.size, 100), (const char *)name.data, ACL_USERS_MAX,
+              ACL_USER_BYTES_MAX);
     return false;
 }
 

@@ -388,6 +388,24 @@ static void a_user_of_a_file_gets_no_category_that_it_does_not_name(void **state
     check_user("user ann +pfadd +pfcount +pfmerge", "ann" FIRST_RULES "+pfadd +pfcount +pfmerge");
 }
 
+static void lines_of_an_acl_file_mean_what_they_mean_to_redis(void **state)
+{
+    (void)state;
+    check_user("user o'neil ~it's &\"a\"", "o'neil" FIRST_RULES "%RW~it's &\"a\"");
+    check_user("user ann >pa\"ss\"",
+               "ann" FIRST_RULES
+               "#94719754927f4de069c1e970d2caccabdf25d7afaa71e54e6af096d8048c6e7e");
+    check_user("user ann \"(+get ~a)\"", "ann" FIRST_RULES "(resetchannels %RW~a +get)");
+
+    struct buf line = {0};
+    buf_append_string(&line, "user ann");
+    for (int i = 0; i < 5000; i++)
+        buf_append_string(&line, " ~a");
+    buf_append_u8(&line, 0);
+    check_user((const char *)buf_data(&line), "ann" FIRST_RULES "%RW~a");
+    buf_clear(&line);
+}
+
 static void all_mistakes_of_a_file_are_told_at_once(void **state)
 {
     (void)state;
@@ -822,6 +840,7 @@ int main(void)
         cmocka_unit_test(settings_that_cannot_be_are_refused),
         cmocka_unit_test(users_of_files_are_what_a_cluster_begins_with),
         cmocka_unit_test(a_user_of_a_file_gets_no_category_that_it_does_not_name),
+        cmocka_unit_test(lines_of_an_acl_file_mean_what_they_mean_to_redis),
         cmocka_unit_test(all_mistakes_of_a_file_are_told_at_once),
         cmocka_unit_test(files_include_others),
         cmocka_unit_test(percentiles_are_shown_as_they_were_written),
