@@ -180,6 +180,13 @@ static uint64_t work_of(const struct slot *slot, const struct reply *reply)
     return MAX(slot->shard.store_work, reply_size_from(reply, slot->reply_from) / CACHE_WORK_BYTES);
 }
 
+/* By the state that its command has just run on. */
+static void let_in(struct conn *c)
+{
+    if (!c->session.is_authenticated && acl_is_open(c->server))
+        c->session.is_authenticated = true;
+}
+
 static void host_reply_end(void *context, struct reply_slot *shard, const struct reply *reply,
                            const struct command *command)
 {
@@ -201,8 +208,8 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
         slot_complete(slot);
         return;
     }
-    if (!c->session.is_authenticated && command != NULL && acl_is_open(c->server))
-        c->session.is_authenticated = true; /* by the state that its read was answered from */
+    if (command != NULL)
+        let_in(c);
     if (slot->kind == SLOT_WATCH)
         finish_watch(slot, reply->errors == 0);
     else if (slot->kind != SLOT_COMMAND)
@@ -224,6 +231,7 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
 static void host_waits(void *context, struct reply_slot *shard)
 {
     (void)context;
+    let_in(slot_of(shard)->conn);
     slot_block(slot_of(shard));
 }
 

@@ -246,6 +246,25 @@ def requirepass_is_the_default_users_password_on_all_nodes():
     with_three(scenario)
 
 
+def a_client_that_has_only_waited_stays_in_when_a_password_is_set() -> None:
+    def scenario(cluster: Cluster) -> None:
+        root, clients, waiting = Client(cluster.nodes[0].address), [], []
+        for node in cluster.nodes:
+            for words in (("BLPOP", "list", 0.01), ("XREAD", "BLOCK", 10, "STREAMS", "stream", "$")):
+                clients.append(Client(node.address))
+                assert clients[-1].call(*words) is None
+            waiting.append(Client(node.address))
+            waiting[-1].send("BLPOP", "list", 0)
+            wait_for("it does not wait", lambda node=node: node.info("clients")["blocked_clients"] == "1")
+        assert root.call("CONFIG", "SET", "requirepass", "pw") == b"OK"
+        root.call("RPUSH", "list", "a", "a", "a")
+        assert [client.receive() for client in waiting] == [[b"list", b"a"]] * 3
+        for client in clients + waiting:
+            assert client.call("GET", "k") is None
+        assert root.call("CONFIG", "SET", "requirepass", "") == b"OK"
+    with_three(scenario)
+
+
 def answer(client, *words):
     """Errors as text, behind a '-'."""
     try:
@@ -353,6 +372,7 @@ TESTS = [
     a_change_of_one_user_leaves_the_subscriptions_of_others_unexamined,
     users_outlive_a_kill_and_no_file_has_their_password,
     requirepass_is_the_default_users_password_on_all_nodes,
+    a_client_that_has_only_waited_stays_in_when_a_password_is_set,
     what_is_changed_on_one_node_counts_on_the_others_at_once,
     without_a_majority_nobody_is_judged_but_on_the_machine,
 ]
