@@ -1,5 +1,4 @@
-/* speller.c -- see speller.h. All words come from entry_describe(), which hides passwords: it is
- * given an entry for each command. */
+/* speller.c -- see speller.h. */
 
 #include "check/speller.h"
 
@@ -9,8 +8,6 @@
 #include "base/panic.h"
 #include "machine/entry.h"
 
-#define NAME_SIZE_MAX 64
-
 struct speller_parts {
     struct speller_parts *next;
     uint64_t origin;
@@ -18,62 +15,15 @@ struct speller_parts {
     struct buf whole;
 };
 
-/* Without the end of its line. Of one that fits no entry, the command's name and the size. */
-static void describe(const struct request *r, struct buf *to)
-{
-    struct buf request = {0}, entry = {0};
-    const size_t size = request_size(r);
-    const bool fits = size <= ENTRY_BATCH_MAX;
-    const struct bytes name = r->arg_count == 0
-                                  ? BYTES_NONE
-                                  : bytes_of(r->args[0].data, MIN(r->args[0].size, NAME_SIZE_MAX));
-    const struct request named = {.kind = r->kind, .db = r->db, .args = &name, .arg_count = 1};
-    request_encode(&request, fits ? r : &named);
-    entry_encode(&entry, &(struct entry_head){.format = ENTRY_FORMAT, .count = 1},
-                 buf_bytes(&request));
-    entry_describe(buf_bytes(&entry), to);
-    buf_truncate(to, to->size - 1);
-    if (!fits)
-        buf_printf(to, " ...(%zu bytes)", size);
-    buf_clear(&request);
-    buf_clear(&entry);
-}
-
-static void describe_exec(const struct request *r, struct buf *to)
-{
-    struct buf text = {0};
-    struct arena arena;
-    arena_init(&arena);
-    buf_append_string(to, "EXEC");
-    for (uint32_t i = 1; i < r->arg_count; i++) {
-        struct request command;
-        buf_reset(&text);
-        if (exec_decode_command(r->args[i], &arena, &command))
-            describe(&command, &text);
-        const uint8_t *words = text.size == 0 ? NULL : memchr(buf_data(&text), ' ', text.size);
-        buf_append_string(to, i == 1 ? "" : ";");
-        if (words == NULL)
-            buf_append_string(to, " (nonsense)");
-        else /* behind "db0" */
-            buf_append_bytes(to, bytes_from(buf_bytes(&text), (size_t)(words - buf_data(&text))));
-        arena_reset(&arena);
-    }
-    arena_clear(&arena);
-    buf_clear(&text);
-}
-
 /* false: nonsense. */
 static bool describe_next(struct reader *from, struct arena *arena, struct request *r,
                           struct buf *to)
 {
     const bool is_request = request_decode(from, arena, r);
-    if (!is_request)
-        buf_append_string(to, "(nonsense)");
-    else if (r->kind == REQ_EXEC)
-        describe_exec(r, to);
+    if (is_request)
+        request_describe(r, UINT32_MAX, arena, to);
     else
-        describe(r, to);
-    buf_append_u8(to, '\n');
+        buf_append_string(to, "(nonsense)\n");
     return is_request;
 }
 

@@ -463,6 +463,7 @@ bool config_lacks_node(struct bytes payload, uint64_t node)
 /* --- for people ------------------------------------------------------------------------------- */
 
 #define DESCRIBE_ARGS_MAX 16
+#define DESCRIBE_COMMANDS_MAX 15
 #define DESCRIBE_BYTES_MAX 64
 
 static const char *kind_name(uint8_t kind)
@@ -527,9 +528,11 @@ static void describe_args(const struct request *r, struct arena *arena, struct b
         buf_printf(to, " ...(%u arguments)", r->arg_count);
 }
 
-static void describe_exec(const struct request *r, struct arena *arena, struct buf *to)
+static void describe_exec(const struct request *r, uint32_t commands_max, struct arena *arena,
+                          struct buf *to)
 {
-    for (uint32_t i = 1; i < MIN(r->arg_count, DESCRIBE_ARGS_MAX); i++) {
+    uint32_t i = 1;
+    for (; i < r->arg_count && i <= commands_max; i++) {
         struct request command;
         buf_append_string(to, i == 1 ? "" : ";");
         if (exec_decode_command(r->args[i], arena, &command))
@@ -537,11 +540,12 @@ static void describe_exec(const struct request *r, struct arena *arena, struct b
         else
             buf_append_string(to, " (nonsense)");
     }
-    if (r->arg_count > DESCRIBE_ARGS_MAX)
+    if (i < r->arg_count)
         buf_printf(to, "; ...(%u commands)", r->arg_count - 1);
 }
 
-static void describe_request(const struct request *r, struct arena *arena, struct buf *to)
+void request_describe(const struct request *r, uint32_t commands_max, struct arena *arena,
+                      struct buf *to)
 {
     if (r->kind == REQ_COMMAND) {
         struct request command = *r;
@@ -551,7 +555,7 @@ static void describe_request(const struct request *r, struct arena *arena, struc
         describe_args(&command, arena, to);
     } else if (r->kind == REQ_EXEC) {
         buf_append_string(to, "EXEC");
-        describe_exec(r, arena, to);
+        describe_exec(r, commands_max, arena, to);
     } else {
         buf_append_string(to, kind_name(r->kind));
         describe_args(r, arena, to);
@@ -576,7 +580,7 @@ void entry_describe(struct bytes payload, struct buf *to)
             buf_append_string(to, "(nonsense)\n");
             break;
         }
-        describe_request(&r, &arena, to);
+        request_describe(&r, DESCRIBE_COMMANDS_MAX, &arena, to);
     }
     arena_clear(&arena);
 }

@@ -218,5 +218,8 @@ uint64_t entry_clock_after(struct bytes entry, uint64_t before_ms);
 
 /* One line per request for people (RAFT LOG, avow-check): "SET k v", long arguments shortened. */
 void entry_describe(struct bytes payload, struct buf *to);
+/* One such line. Of a transaction it shows the first commands_max commands. */
+void request_describe(const struct request *r, uint32_t commands_max, struct arena *arena,
+                      struct buf *to);
 
 #endif

@@ -357,7 +357,7 @@ def a_mistake_is_found_anywhere_in_a_transaction():
         assert node.terminate() == 0
         text = check("log", node.home)
         assert re.search(r"index=\d+ .*EXEC SET 0 v; SET 1 v; .*; SET k v; .*FLUSHDB$", text, re.M), text
-        assert re.search(r"index=\d+ .*; SET 19 v; SET \.\.\.\(\d+ bytes\); .*FLUSHALL$", text, re.M), text
+        assert re.search(r"index=\d+ .*; SET 19 v; SET k v+\.\.\.\(3145728 bytes\); .*FLUSHALL$", text, re.M), text
         assert "hidden" not in text
         entries = [json.loads(line) for line in check("log", node.home, "--json").splitlines()]
         assert sum(request.endswith(("FLUSHDB", "FLUSHALL")) for entry in entries for request in entry.get("requests", [])) == 2
