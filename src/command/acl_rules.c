@@ -474,7 +474,7 @@ static bool apply_one(struct acl_user *u, struct bytes rule, bool all_channels, 
     const char *why = user_rule(u, rule, all_channels);
     if (why == NULL)
         return true;
-    buf_append_string(error, "Error in ACL SETUSER modifier '");
+    buf_append_string(error, ACL_WRONG_RULE_TEXT);
     say_word(error, rule);
     buf_printf(error, "': %s", why);
     return false;
@@ -593,7 +593,7 @@ bool acl_rules_are_ahead(const struct bytes *rules, uint32_t count, uint32_t lev
     for (uint32_t i = 0; i < count; i++) {
         if (!names_ahead(rules[i], level))
             continue;
-        buf_append_string(error, "Error in ACL SETUSER modifier '");
+        buf_append_string(error, ACL_WRONG_RULE_TEXT);
         say_word(error, rules[i]);
         buf_append_string(error, "': it is there when all members run the newer version, "
                                  "and the feature level of the cluster has risen (RAFT DOCTOR)");

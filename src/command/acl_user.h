@@ -58,6 +58,8 @@ struct acl_selector {
     struct acl_list first_args; /* mark: the command of which this argument alone is allowed */
 };
 
+#define ACL_WRONG_RULE_TEXT "Error in ACL SETUSER modifier '" /* the rule follows */
+
 struct acl_user {
     struct bytes name; /* owned */
     uint32_t id;

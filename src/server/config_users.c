@@ -32,6 +32,15 @@ static const struct acl_user *user_at(const struct config *c, size_t n)
     return c->users[n];
 }
 
+/* A word that is no rule may be a password without its ">", and the message goes into logs. */
+static struct bytes without_password(struct bytes why)
+{
+    const struct bytes before = BYTES(ACL_WRONG_RULE_TEXT);
+    if (!bytes_has_prefix(why, before) || strchr("+-~%&(", bytes_data(why)[before.size]) != NULL)
+        return why;
+    return BYTES("a word is no rule, or a wrong password or hash; a password begins with '>'");
+}
+
 enum status config_add_user(struct config *c, const struct bytes *words, size_t count,
                             struct error *e)
 {
@@ -51,8 +60,9 @@ enum status config_add_user(struct config *c, const struct bytes *words, size_t 
         c->users_with_channels[c->user_count] = make_user(words, count, true, &why);
         c->users[c->user_count++] = u;
     } else {
+        const struct bytes told = without_password(buf_bytes(&why));
         (void)!fail(e, STATUS_INVALID, "user '%.*s': %.*s", (int)MIN(words[0].size, 64),
-                    (const char *)words[0].data, (int)why.size, (const char *)buf_data(&why));
+                    (const char *)words[0].data, (int)told.size, (const char *)told.data);
     }
     buf_clear(&why);
     return right ? STATUS_OK : STATUS_INVALID;

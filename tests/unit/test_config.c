@@ -356,6 +356,8 @@ static void users_of_files_are_what_a_cluster_begins_with(void **state)
     check_file_error("user ann +nothing\n",
                      ":1: user 'ann': Error in ACL SETUSER modifier '+nothing': Unknown command or "
                      "category name in ACL");
+    check_file_error("user ann on secret\n", ":1: user 'ann': a word is no rule, or a wrong "
+                                             "password or hash; a password begins with '>'");
 }
 
 /* The words behind ACL SETUSER for the user of a line of aclfile. */
