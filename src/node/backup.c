@@ -243,6 +243,9 @@ void backup_admin(struct consensus *c, struct admin *admin)
         return;
     }
     struct backup *b = &c->backup;
+    struct raft_status at;
+    raft_status(c->raft, &at);
+    b->had_no_leader = at.leader == 0;
     b->admin = admin;
     b->reserve = c->o.disk_reserve;
     b->begun_us = b->budget_us = c->now_us;
@@ -272,6 +275,8 @@ static void answer(struct consensus *c, bool ok, const char *text)
     segment_task_clear(&b->log);
 }
 
+#define NO_LEADER_TEXT " (this node had no leader: acknowledged writes may be missing)"
+
 static void made(struct consensus *c)
 {
     struct backup *b = &c->backup;
@@ -280,8 +285,9 @@ static void made(struct consensus *c)
     b->count++;
     b->last_index = m->last_index;
     snprintf(text, sizeof(text), "OK backup=%06" PRIu64 " index=%" PRIu64 " state=%" PRIu64
-             " bytes=%" PRIu64 " shared=%" PRIu64 " ms=%" PRIu64, b->writer.number, m->last_index,
-             m->index, b->writer.bytes, b->writer.shared_bytes, (c->now_us - b->begun_us) / 1000);
+             " bytes=%" PRIu64 " shared=%" PRIu64 " ms=%" PRIu64 "%s", b->writer.number,
+             m->last_index, m->index, b->writer.bytes, b->writer.shared_bytes,
+             (c->now_us - b->begun_us) / 1000, b->had_no_leader ? NO_LEADER_TEXT : "");
     backup_end(&b->writer, true);
     answer(c, true, text);
 }

@@ -52,6 +52,7 @@ struct backup {
     bool job_runs, job_done;
     enum backup_step step;
     struct admin *admin;
+    bool had_no_leader; /* when it was asked: it may not have known what is committed */
     struct snapshot_place place;
     uint64_t reserve; /* bytes that stay free */
     raft_index flush_to; /* what the state holds at least */

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import tempfile
 import threading
 import time
 
@@ -363,6 +364,17 @@ def a_mistake_is_found_anywhere_in_a_transaction():
         assert sum(request.endswith(("FLUSHDB", "FLUSHALL")) for entry in entries for request in entry.get("requests", [])) == 2
 
 
+def a_backup_without_a_leader_says_what_it_may_lack():
+    with Cluster(2, namespaces=False) as cluster, tempfile.TemporaryDirectory() as series:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("SET", "k", "v")
+        assert re.fullmatch(rb"OK( \w+=\d+)+", node.call("RAFT", "BACKUP", series, timeout=120))
+        cluster.nodes[1].kill()
+        wait_for("it still has a leader", lambda: node.info("raft")["raft_leader"] == "0")
+        assert re.fullmatch(rb"OK( \w+=\d+)+ \(.*writes may be missing\)", node.call("RAFT", "BACKUP", series, timeout=120))
+
+
 def a_snapshot_calls_a_backup_off():
     with Cluster(namespaces=False, options=["--flush-interval", "1", "--log-keep", "1mb", "--backup-rate", "1mb"]) as cluster:
         cluster.form()
@@ -553,4 +565,4 @@ TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_bac
          a_snapshot_calls_a_backup_off, any_point_is_restored, a_node_that_is_stopped_archives_the_rest,
          an_archive_that_cannot_be_written_is_told, a_time_at_which_the_archive_failed_is_restored,
          a_disk_for_backups_that_hangs_holds_up_nothing_else, a_backup_that_hangs_does_not_keep_a_snapshot_out,
-         a_mistake_is_found_anywhere_in_a_transaction]
+         a_mistake_is_found_anywhere_in_a_transaction, a_backup_without_a_leader_says_what_it_may_lack]
