@@ -17,12 +17,12 @@ async function request<T>(url: string, init: RequestInit, patienceMs: number): P
   const timer = setTimeout(() => abort.abort(), patienceMs);
   try {
     const response = await fetch(url, { ...init, credentials: 'include', signal: abort.signal });
-    const body: unknown = await response.json().catch(() => null);
     if (!response.ok) {
+      const body: unknown = await response.json().catch(() => null);
       const said = (body as { error?: unknown } | null)?.error;
       throw new HttpError(response.status, typeof said === 'string' ? said : `HTTP status ${response.status}`);
     }
-    return body as T;
+    return (await response.json()) as T;
   } catch (error) {
     if (error instanceof HttpError) throw error;
     throw new HttpError(0, abort.signal.aborted ? `no answer within ${patienceMs / 1000} s` : 'no connection');
