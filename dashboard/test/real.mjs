@@ -271,6 +271,12 @@ try {
     await page.waitForSelector('.verdict.good');
   });
 
+  await check('an integer has all its digits', async () => {
+    await view('console');
+    await send('INCRBY long 9007199254740993');
+    expect((await lastReply()) === '(integer) 9007199254740993', await lastReply());
+  });
+
   await check('at the width of a phone nothing is wider than the screen', () => fitsAPhone());
 
   await check('a password is set: the page asks for it, and is let in', async () => {

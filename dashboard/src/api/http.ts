@@ -12,6 +12,10 @@ export class HttpError extends Error {
 export const PATIENCE_MS = 1500; // a look at a node
 export const COMMAND_PATIENCE_MS = 15000; // a write may wait for an election
 
+// Numbers of JavaScript end at 2^53, those of a reply at 2^63: long ones are kept as text. No string can match, since
+// its quotes are escaped.
+const LONG_INTEGER = /(\{"type":"integer","value":)(-?\d{16,})/g;
+
 async function request<T>(url: string, init: RequestInit, patienceMs: number): Promise<T> {
   const abort = new AbortController();
   const timer = setTimeout(() => abort.abort(), patienceMs);
@@ -22,7 +26,7 @@ async function request<T>(url: string, init: RequestInit, patienceMs: number): P
       const said = (body as { error?: unknown } | null)?.error;
       throw new HttpError(response.status, typeof said === 'string' ? said : `HTTP status ${response.status}`);
     }
-    return (await response.json()) as T;
+    return JSON.parse((await response.text()).replace(LONG_INTEGER, '$1"$2"')) as T;
   } catch (error) {
     if (error instanceof HttpError) throw error;
     throw new HttpError(0, abort.signal.aborted ? `no answer within ${patienceMs / 1000} s` : 'no connection');
