@@ -84,7 +84,14 @@ export class Engine {
 
   private tell(news: News): void {
     this.cluster = reduce(this.cluster, news);
+    this.forgetGone();
     this.changed();
+  }
+
+  private forgetGone(): void {
+    const isKnown = (id: number) => this.cluster.seats.some((seat) => seat.id === id);
+    this.histories = new Map([...this.histories].filter(([id]) => isKnown(id)));
+    this.logs = { ...this.logs, windows: Object.fromEntries(Object.entries(this.logs.windows).filter(([id]) => isKnown(Number(id)))) };
   }
 
   private changed(): void {

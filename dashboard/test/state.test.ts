@@ -60,6 +60,20 @@ describe('cluster', () => {
     expect(row).toMatchObject({ up: false, lag: undefined });
     expect(row?.view?.term).toBe(3);
   });
+  it('forgets nodes that were removed and stopped, however many', () => {
+    let cluster = all();
+    for (let id = 4; id < 50; id++) {
+      const members = [1, 2, id].map((m) => ({ id: m, role: 'voter', host: 'h', http: origin(m) }));
+      cluster = see(see(lose(cluster, id - 1, 1000), 1, 1000, { members }), id, 1000, { members });
+      cluster = see(cluster, 2, 1000, { has_quorum: false }); // it still lists node 3
+      expect(rows(cluster, 1000).map((row) => [row.id, row.up])).toEqual([[1, true], [2, true], [id, true]]);
+      expect(cluster.seats.length).toBe(3);
+    }
+  });
+  it('follows a member to another address', () => {
+    const members = view(1).members.map((m) => (m.id === 3 ? { ...m, http: origin(9) } : m));
+    expect(see(lose(all(), 3, 1100), 1, 1200, { members }).seats.map((s) => s.origin)).toEqual([1, 2, 9].map(origin));
+  });
   it('asks for a login only when refused for the lack of one', () => {
     expect(needsLogin(lose(newCluster([origin(1)]), 1, 1, 401))).toBe(true);
     expect(needsLogin(lose(newCluster([origin(1)]), 1, 1, 0))).toBe(false);

@@ -3,7 +3,7 @@
 import type { ChaosOrder, Member, NodeView } from '../api/types';
 
 export const FRESH_MS = 2_500; // a view that is older says how the node was, not how it is
-export const ORIGINS_MAX = 15;
+export const ORIGINS_MAX = 30; // 15 members, and as many that were removed and still answer
 
 export interface Seat {
   origin: string;
@@ -53,9 +53,17 @@ function seen(cluster: Cluster, origin: string, view: NodeView, now: number): Cl
   );
   // A node listed under two addresses is called under the one that answers first.
   seats = seats.filter((seat) => seat.origin === origin || seat.id !== view.id);
-  seats = withMembers(seats, view.members);
+  if (view.has_quorum) seats = seats.filter((seat) => !isGone(seat, view.members));
+  // A node that is cut off, or was removed, may list members that have left since.
+  if (view.has_quorum || !seats.some((seat) => isUp(seat, now) && seat.view?.has_quorum)) seats = withMembers(seats, view.members);
   const skewMs = origin === cluster.speaking ? view.now_us / 1000 - now : cluster.skewMs;
   return { seats, speaking: speaker(seats, cluster.speaking, now), skewMs };
+}
+
+// It does not answer, and is no member or has another address now.
+function isGone(seat: Seat, members: readonly Member[]): boolean {
+  if (seat.failedSince === 0) return false;
+  return !members.some((member) => (member.http ? member.http === seat.origin : member.id === seat.id));
 }
 
 function withMembers(seats: Seat[], members: readonly Member[]): Seat[] {
