@@ -1,7 +1,7 @@
 // The running half of the page: asks every node, listens to every node, and tells the views when
 // something changed. The rules are in state/; here are only timers, fetch and EventSource.
 
-import { get, HttpError, post } from './api/http';
+import { get, HttpError, NO_CONNECTION, post, runs } from './api/http';
 import type { BusyKeys, ChaosOrder, CommandAnswer, History, LogEntry, LogWindow, NodeView, StateEvent, WireMessage } from './api/types';
 import { type Cluster, isUp, membersOf, needsLogin, newCluster, properAddress, reduce, type News } from './state/cluster';
 import { addMessage, addState, emptyFilm, type Film } from './state/film';
@@ -31,6 +31,7 @@ export class Engine {
   private sources = new Map<string, EventSource>();
   private retries = new Map<string, number>(); // when to listen again, by origin
   private looking = new Set<string>(); // origins with a call under way
+  private unlisted = new Set<string>(); // origins that the content policy lacks: it names the members when the page is loaded
   private timers: number[] = [];
   private logWanted = 0;
   private filmWanted = 0;
@@ -41,6 +42,9 @@ export class Engine {
   }
 
   start(): void {
+    document.addEventListener('securitypolicyviolation', ({ blockedURI }) => {
+      for (const { origin } of this.cluster.seats) if (`${blockedURI}/`.startsWith(`${origin}/`)) this.unlisted.add(origin);
+    });
     this.look();
     this.timers.push(window.setInterval(() => this.look(), LOOK_EVERY_MS));
     this.timers.push(window.setInterval(() => this.readLogs(), LOG_EVERY_MS));
@@ -108,6 +112,7 @@ export class Engine {
     if (this.looking.has(origin)) return;
     this.looking.add(origin);
     try {
+      if (this.unlisted.has(origin)) throw new HttpError(0, NO_CONNECTION);
       const view = await get<NodeView>(origin, '/api/node');
       const proper = origin === window.location.origin ? properAddress(origin, view) : undefined;
       if (proper !== undefined) return window.location.replace(proper + window.location.hash);
@@ -116,10 +121,18 @@ export class Engine {
       remember(this.cluster.seats.map((seat) => seat.origin));
     } catch (error) {
       const status = error instanceof HttpError ? error.status : 0;
-      this.tell({ kind: 'failed', origin, status, trouble: reason(error), now: Date.now() });
+      const isBarred = reason(error) === NO_CONNECTION && (await this.isBarred(origin));
+      const trouble = isBarred ? 'This page may not ask it.' : reason(error);
+      this.tell({ kind: 'failed', origin, status, trouble, now: Date.now(), isBarred });
     } finally {
       this.looking.delete(origin);
     }
+  }
+
+  // A node lets only pages read its answers that it knows to be of members.
+  private async isBarred(origin: string): Promise<boolean> {
+    if (origin === window.location.origin || !this.cluster.seats.some((seat) => seat.origin === origin && seat.failedSince)) return false;
+    return this.unlisted.has(origin) || runs(origin);
   }
 
   private readLogs(): void {

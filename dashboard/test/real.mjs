@@ -296,6 +296,24 @@ try {
   });
 
   await nothingForeign();
+
+  await check('a node joins, the one that served the page is removed: the page says where to go on', async () => {
+    await view('console');
+    await send('CONFIG SET requirepass ""');
+    await lastReply();
+    await view('overview');
+    await page.waitForSelector('.verdict.good');
+    cluster('--add');
+    await page.waitForSelector('.barred');
+    await shot('joined');
+    await page.click(`.barred a:text-is("http://127.0.0.1:${port + 1003}")`);
+    await page.waitForSelector('.verdict.good:has-text("4 of 4 voters")');
+    cluster('--remove', '4');
+    await page.waitForSelector('.verdict:has-text("Not known here")');
+    await shot('removed');
+    await page.click(`.barred a:text-is("${origins[1]}")`);
+    await page.waitForSelector('.verdict.good:has-text("3 of 3 voters")');
+  });
   await browser.close();
 } catch (error) {
   fail(error);

@@ -9,6 +9,7 @@ export class HttpError extends Error {
   }
 }
 
+export const NO_CONNECTION = 'no connection'; // or the browser kept the answer from this page: fetch does not say which
 export const PATIENCE_MS = 1500; // a look at a node
 export const COMMAND_PATIENCE_MS = 15000; // a write may wait for an election
 
@@ -29,7 +30,7 @@ async function request<T>(url: string, init: RequestInit, patienceMs: number): P
     return JSON.parse((await response.text()).replace(LONG_INTEGER, '$1"$2"')) as T;
   } catch (error) {
     if (error instanceof HttpError) throw error;
-    throw new HttpError(0, abort.signal.aborted ? `no answer within ${patienceMs / 1000} s` : 'no connection');
+    throw new HttpError(0, abort.signal.aborted ? `no answer within ${patienceMs / 1000} s` : NO_CONNECTION);
   } finally {
     clearTimeout(timer);
   }
@@ -37,6 +38,12 @@ async function request<T>(url: string, init: RequestInit, patienceMs: number): P
 
 export function get<T>(origin: string, path: string, patienceMs = PATIENCE_MS): Promise<T> {
   return request<T>(origin + path, { method: 'GET', cache: 'no-store' }, patienceMs);
+}
+
+// Whether anything answers there, even if this page may not read it (CORS).
+export function runs(origin: string): Promise<boolean> {
+  const init: RequestInit = { method: 'HEAD', mode: 'no-cors', cache: 'no-store', signal: AbortSignal.timeout(PATIENCE_MS) };
+  return fetch(`${origin}/healthz`, init).then(() => true, () => false);
 }
 
 // Sent once and never again by itself: whether an unanswered command was executed is not known here.

@@ -11,6 +11,7 @@ export interface Seat {
   view: NodeView | undefined; // the last one
   seenAt: number; // the browser's clock, 0: never
   failedSince: number; // 0: the last call succeeded
+  barredSince: number; // the browser keeps this page from its answers; 0: it does not
   trouble: string;
   status: number; // of HTTP, 0: no answer
 }
@@ -23,7 +24,7 @@ export interface Cluster {
 
 export type News =
   | { kind: 'seen'; origin: string; view: NodeView; now: number }
-  | { kind: 'failed'; origin: string; status: number; trouble: string; now: number }
+  | { kind: 'failed'; origin: string; status: number; trouble: string; now: number; isBarred?: boolean }
   | { kind: 'speak'; origin: string };
 
 export function newCluster(origins: readonly string[]): Cluster {
@@ -31,7 +32,7 @@ export function newCluster(origins: readonly string[]): Cluster {
 }
 
 function newSeat(origin: string, id?: number): Seat {
-  return { origin, id, view: undefined, seenAt: 0, failedSince: 0, trouble: '', status: 200 };
+  return { origin, id, view: undefined, seenAt: 0, failedSince: 0, barredSince: 0, trouble: '', status: 200 };
 }
 
 export function reduce(cluster: Cluster, news: News): Cluster {
@@ -48,7 +49,7 @@ export function reduce(cluster: Cluster, news: News): Cluster {
 function seen(cluster: Cluster, origin: string, view: NodeView, now: number): Cluster {
   let seats = cluster.seats.map((seat) =>
     seat.origin === origin
-      ? { ...seat, id: view.id, view, seenAt: now, failedSince: 0, trouble: '', status: 200 }
+      ? { ...seat, id: view.id, view, seenAt: now, failedSince: 0, barredSince: 0, trouble: '', status: 200 }
       : seat,
   );
   // A node listed under two addresses is called under the one that answers first.
@@ -79,7 +80,10 @@ function withMembers(seats: Seat[], members: readonly Member[]): Seat[] {
 function failed(cluster: Cluster, news: Extract<News, { kind: 'failed' }>): Cluster {
   const seats = cluster.seats.map((seat) =>
     seat.origin === news.origin
-      ? { ...seat, failedSince: seat.failedSince || news.now, trouble: news.trouble, status: news.status }
+      ? {
+          ...seat, failedSince: seat.failedSince || news.now, barredSince: news.isBarred ? seat.barredSince || news.now : 0,
+          trouble: news.trouble, status: news.status,
+        }
       : seat,
   );
   return { ...cluster, seats, speaking: speaker(seats, cluster.speaking, news.now) };
@@ -94,6 +98,11 @@ function speaker(seats: readonly Seat[], current: string, now: number): string {
 
 export function isUp(seat: Seat, now: number): boolean {
   return seat.view !== undefined && seat.failedSince === 0 && now - seat.seenAt < FRESH_MS;
+}
+
+// Not for a moment only, as a node is that has just started and not yet heard where the others are.
+export function barred(cluster: Cluster, now: number): Seat[] {
+  return cluster.seats.filter((seat) => seat.barredSince !== 0 && now - seat.barredSince >= FRESH_MS);
 }
 
 export interface NodeRow {
@@ -157,6 +166,8 @@ export interface Verdict {
 
 export function verdict(cluster: Cluster, now: number): Verdict {
   const up = cluster.seats.filter((seat) => isUp(seat, now));
+  if (barred(cluster, now).length > 0 && up.every((seat) => seat.view?.role === 'removed'))
+    return { level: 'warning', text: 'Not known here', detail: 'This page may ask no member that runs.' };
   if (up.length === 0) return noAnswer(cluster);
   const leader = leaderOf(cluster, now);
   const members = membersOf(cluster, now);

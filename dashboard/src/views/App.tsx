@@ -1,6 +1,6 @@
-import { useEffect, useState } from 'react';
+import { type ReactNode, useEffect, useState } from 'react';
 import type { Engine } from '../engine';
-import { leaderOf, verdict } from '../state/cluster';
+import { barred, leaderOf, verdict } from '../state/cluster';
 import { Chaos } from './Chaos';
 import { Console } from './Console';
 import { Data } from './Data';
@@ -75,10 +75,22 @@ function Page() {
           <b>chaos yes</b>: administrators can break this cluster from this page. Not for data you care about.
         </p>
       )}
+      <Barred />
       <Verdict />
       <main>{engine.loginNeeded ? <Login /> : <View />}</main>
       <Speaking />
     </>
+  );
+}
+
+function Barred(): ReactNode {
+  const seats = barred(useEngine().cluster, Date.now());
+  if (seats.length === 0) return null;
+  return (
+    <p className="banner barred" role="status">
+      The browser does not let this page ask all nodes: one has come since the page was loaded, or does not take it for a
+      member's page. Load it from {seats.map(({ origin }) => <a key={origin} href={`${origin}/${window.location.hash}`}>{origin}</a>)}
+    </p>
   );
 }
 
