@@ -74,6 +74,11 @@ describe('cluster', () => {
     const members = view(1).members.map((m) => (m.id === 3 ? { ...m, http: origin(9) } : m));
     expect(see(lose(all(), 3, 1100), 1, 1200, { members }).seats.map((s) => s.origin)).toEqual([1, 2, 9].map(origin));
   });
+  it('says why it is refused, and lets another user log in', () => {
+    const refused = reduce(newCluster([origin(1)]), { kind: 'failed', origin: origin(1), status: 403, trouble: 'may not run info', now: 1 });
+    expect(verdict(refused, 1)).toMatchObject({ text: 'Refused', detail: 'may not run info' });
+    expect(needsLogin(refused)).toBe(true);
+  });
   it('asks for a login only when refused for the lack of one', () => {
     expect(needsLogin(lose(newCluster([origin(1)]), 1, 1, 401))).toBe(true);
     expect(needsLogin(lose(newCluster([origin(1)]), 1, 1, 0))).toBe(false);

@@ -193,6 +193,8 @@ export function verdict(cluster: Cluster, now: number): Verdict {
 function noAnswer(cluster: Cluster): Verdict {
   if (cluster.seats.some((seat) => seat.status === 401))
     return { level: 'warning', text: 'Not logged in', detail: 'The cluster wants a user and a password.' };
+  const refusing = cluster.seats.find((seat) => seat.failedSince !== 0 && seat.status !== 0);
+  if (refusing) return { level: 'bad', text: 'Refused', detail: refusing.trouble };
   if (cluster.seats.every((seat) => seat.failedSince === 0))
     return { level: 'warning', text: 'Connecting', detail: 'Asking the node that served this page.' };
   return { level: 'bad', text: 'No node answers', detail: 'The page keeps asking all of them; what is shown is the last that was known.' };
@@ -200,7 +202,7 @@ function noAnswer(cluster: Cluster): Verdict {
 
 export function needsLogin(cluster: Cluster): boolean {
   const answered = cluster.seats.filter((seat) => seat.status !== 0);
-  return answered.some((seat) => seat.status === 401) && !cluster.seats.some((s) => s.view && s.failedSince === 0);
+  return answered.some((seat) => seat.status === 401 || seat.status === 403) && !cluster.seats.some((s) => s.view && s.failedSince === 0);
 }
 
 /** What ends all faults of these nodes: "heal" ends those of links only. */
