@@ -24,7 +24,6 @@ export class Engine {
   film: Film = emptyFilm();
   logs: Logs = noLogs;
   histories: ReadonlyMap<number, History> = new Map();
-  user = '';
   version = 0; // counts changes, for useSyncExternalStore
 
   private watchers = new Set<() => void>();
@@ -264,15 +263,16 @@ export class Engine {
       const refused = results.find((r) => r.status === 'rejected' && (r.reason as HttpError).status !== 0) ?? results[0];
       throw refused?.status === 'rejected' ? refused.reason : new HttpError(0, 'no node answers');
     }
-    this.user = user;
     this.look();
   }
 
   async logout(): Promise<void> {
     await Promise.allSettled(this.cluster.seats.map((seat) => post(seat.origin, '/api/logout', {}, 5000)));
-    this.user = '';
     this.look();
-    this.changed();
+  }
+
+  get user(): Word | undefined {
+    return this.cluster.seats.find((seat) => !seat.failedSince && seat.view?.user !== undefined)?.view?.user;
   }
 
   get loginNeeded(): boolean {

@@ -295,6 +295,14 @@ try {
     await page.waitForSelector('.verdict.good');
   });
 
+  await check('a page that is loaded anew can still log out', async () => {
+    await page.reload();
+    await page.click('button:text-is("Log out default")');
+    await page.fill('input[type="password"]', 'secret');
+    await page.press('input[type="password"]', 'Enter');
+    await page.waitForSelector('.verdict.good');
+  });
+
   await nothingForeign();
 
   await check('a node joins, the one that served the page is removed: the page says where to go on', async () => {

@@ -253,6 +253,8 @@ void node_json(struct server *s, const struct acl_user *u, struct call *call)
     if (s->config.chaos)
         put_faults(s, o);
     put_rights(s, u, o);
+    if (u->id != ACL_DEFAULT_USER || !acl_is_open(s))
+        json_put(o, "user", json_bytes(u->name));
     json_write(o, &call->answer);
 }
 

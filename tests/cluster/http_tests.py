@@ -871,7 +871,7 @@ def a_login_holds_on_all_nodes_until_the_password_is_another():
             assert command(node, "GET", "formed", **with_cookie)["value"] == "1"
             assert command(node, "SET", "formed", "2", **with_cookie)["value"].startswith("NOPERM")
             assert command(node, "ACL", "WHOAMI", **with_cookie)["type"] == "error"
-            api(node, "/api/node", **with_cookie)
+            assert api(node, "/api/node", **with_cookie)["user"] == "reader"
             assert "raft|log" in api(node, "/api/log", want=403, **with_cookie)["error"]
             assert ask(node, "/metrics", headers={"Authorization": "Bearer " + cookie[len("avow="):]})[0] == 200
         token = cookie[len("avow="):]

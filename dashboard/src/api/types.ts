@@ -53,6 +53,7 @@ export interface NodeView {
   keeper?: boolean; // somebody outside who starts, pauses and resumes nodes
   faults?: { isolated: boolean; cut_to: number[]; disk_ms: number }; // ordered by /api/chaos
   may?: string[]; // log, data, chaos, keys, transfer: what the user has the right to
+  user?: Word; // who is logged in
 }
 
 // One list for each figure, as long as t.

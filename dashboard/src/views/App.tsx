@@ -1,6 +1,7 @@
 import { type ReactNode, useEffect, useState } from 'react';
 import type { Engine } from '../engine';
 import { barred, leaderOf, verdict } from '../state/cluster';
+import { text } from '../state/reply';
 import { Chaos } from './Chaos';
 import { Console } from './Console';
 import { Data } from './Data';
@@ -68,7 +69,7 @@ function Page() {
           ))}
         </nav>
         <ThemeButton />
-        {engine.user && <button onClick={() => void engine.logout()}>Log out {engine.user}</button>}
+        {engine.user !== undefined && <button onClick={() => void engine.logout()}>Log out {text(engine.user)}</button>}
       </header>
       {chaos && (
         <p className="banner" role="status">
