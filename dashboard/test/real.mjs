@@ -277,6 +277,21 @@ try {
     expect((await lastReply()) === '(integer) 9007199254740993', await lastReply());
   });
 
+  await check('a pattern that thousands of keys match shows them page by page', async () => {
+    await view('console');
+    await send(`EVAL "for i = 1, 3000 do redis.call('SET', 'many:' .. i, i) end" 0`);
+    await page.waitForSelector('.exchange:has-text("many:") pre');
+    await view('data');
+    await page.fill('#pattern', 'many:*');
+    await page.press('#pattern', 'Enter');
+    for (const shown of [50, 100]) {
+      await page.waitForSelector('button:text-is("More keys"), .data .trouble');
+      const names = await page.locator('.data button.plain').allTextContents();
+      expect(new Set(names).size === shown, `${names.length} keys; ${await page.locator('.data .trouble').allTextContents()}`);
+      await page.click('button:text-is("More keys")');
+    }
+  });
+
   await check('at the width of a phone nothing is wider than the screen', () => fitsAPhone());
 
   await check('a password is set: the page asks for it, and is let in', async () => {

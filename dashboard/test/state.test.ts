@@ -11,7 +11,7 @@ import { render, renderAnswer } from '../src/state/reply';
 import { flightPoint, nodePoint } from '../src/state/ring';
 import { shareOf, silent, wayOf } from '../src/state/steps';
 import { withoutTorn } from '../src/state/bytes';
-import { addScan, isEnough, isPattern, nothingYet } from '../src/state/search';
+import { addScan, hasMore, isPattern, nothingYet } from '../src/state/search';
 import { chartOf } from '../src/state/history';
 import { addLargest, busiest, noneLooked } from '../src/state/keys';
 import { words } from '../src/state/words';
@@ -197,10 +197,10 @@ describe('words and replies', () => {
     const bulk = (value: unknown) => ({ type: 'bulk', value });
     const binary = { base64: '/w==' };
     const some = addScan(nothingYet, 'a*', list(bulk('7'), list(bulk('a'), bulk(binary), bulk('a'))));
-    expect(isEnough(some, 0)).toBe(false);
+    expect(hasMore(some, 2)).toBe(true);
     const all = addScan(some, 'a*', list(bulk('0'), list(bulk('a'), bulk('ab'))));
     expect(all.keys).toEqual(['a', binary, 'ab']);
-    expect(isEnough(all, 0)).toBe(true);
+    expect([hasMore(all, 2), hasMore(all, 3)]).toEqual([true, false]);
     expect([isPattern('user:1'), isPattern('user:*')]).toEqual([false, true]);
   });
   it('lays out a value of each type, and asks for a bounded piece of it', () => {

@@ -5,7 +5,8 @@ import type { Word } from './bytes';
 import { cursorOf, scanned } from './browse';
 import { items, text, word } from './reply';
 
-export const PAGE = 50; // keys that one search shows at least, if there are so many
+export const PAGE = 50; // keys that one search shows, if there are so many
+const AT_ONCE = 2;
 export const LOOK_AT = 2000; // keys that a node looks at for one SCAN: some milliseconds of its time
 
 export interface Found {
@@ -32,8 +33,14 @@ export function addScan(found: Found, match: string, reply: Reply): Found {
   return { keys: [...keys.values()], cursor: cursorOf(reply), looked };
 }
 
-export function isEnough(found: Found, before: number): boolean {
-  return found.cursor === '0' || found.keys.length - before >= PAGE;
+export function hasMore(found: Found, shown: number): boolean {
+  return found.cursor !== '0' || shown < found.keys.length;
+}
+
+// Of the keys that were found, those to describe next. Each takes three requests, and a browser has six connections to a
+// node: more at once would hold up the looks at the node until it seems dead.
+export function nextToShow(found: Found, shown: number): Word[] {
+  return found.keys.slice(shown, shown + AT_ONCE);
 }
 
 export function troubleOf(reply: Reply): string | undefined {

@@ -5,7 +5,7 @@ import { PIECES_MAX, peekCommand, type Table, tableOf, TEXT_MAX } from '../state
 import { sameWord, type Word, withoutTorn } from '../state/bytes';
 import { bytes, count, duration } from '../state/format';
 import { text, word } from '../state/reply';
-import { addScan, type Found, isEnough, isPattern, nothingYet, scanCommand, troubleOf } from '../state/search';
+import { addScan, type Found, hasMore, isPattern, nextToShow, nothingYet, PAGE, scanCommand, troubleOf } from '../state/search';
 import { useEngine } from './hooks';
 import { LargestTable } from './Keys';
 
@@ -42,15 +42,15 @@ export function Data() {
         let now = from;
         let all = old;
         do {
-          const next = await look(engine, now, match, database);
+          const next = all.length < now.keys.length ? now : await look(engine, now, match, database);
           if (latest.current !== mine) return;
-          const fresh = await Promise.all(next.keys.slice(now.keys.length).map((name) => describe(engine, name, database)));
+          const fresh = await Promise.all(nextToShow(next, all.length).map((name) => describe(engine, name, database)));
           if (latest.current !== mine) return;
           all = [...all, ...fresh];
           now = next;
           setKeys(all);
           setFound(now);
-        } while (!isEnough(now, from.keys.length));
+        } while (hasMore(now, all.length) && all.length < old.length + PAGE);
       } catch (error) {
         if (latest.current === mine) setTrouble(reason(error));
       }
@@ -119,7 +119,7 @@ export function Data() {
         {!busy && !trouble && keys.length === 0 && (
           <p className="empty">{found.cursor === '0' ? 'No key matches.' : `None among the first ${count(found.looked)} keys.`}</p>
         )}
-        {!busy && found.cursor !== '0' && <button onClick={() => void search(found, keys, searched, db)}>More keys</button>}
+        {!busy && hasMore(found, keys.length) && <button onClick={() => void search(found, keys, searched, db)}>More keys</button>}
       </section>
       <LargestTable key={db} db={db} />
       {chosen && <Value key={JSON.stringify([db, chosen.name])} chosen={chosen} db={db} />}
