@@ -292,6 +292,18 @@ try {
     }
   });
 
+  await check('names and values are shown as they are: markup, blanks, lines', async () => {
+    await view('console');
+    await send('MSET "odd  <b>x</b>" "<img src=x>  a\\nb"');
+    await page.waitForSelector('.exchange:has-text("MSET") pre');
+    await view('data');
+    await page.fill('#pattern', 'odd*');
+    await page.press('#pattern', 'Enter');
+    await page.click('button.plain:has-text("odd")');
+    const shown = [await page.innerText('.value h2'), await page.innerText('.value td')];
+    expect(shown.join('|') === 'odd  <b>x</b>|<img src=x>  a\nb', shown.join('|'));
+  });
+
   await check('at the width of a phone nothing is wider than the screen', () => fitsAPhone());
 
   await check('a password is set: the page asks for it, and is let in', async () => {

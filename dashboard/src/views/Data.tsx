@@ -104,7 +104,7 @@ export function Data() {
             <tbody>
               {keys.map((key) => (
                 <tr key={JSON.stringify(key.name)} className={sameWord(key.name, chosen?.name) ? 'chosen' : ''}>
-                  <td><button className="plain" onClick={() => setChosen(key)}>{text(key.name)}</button></td>
+                  <td><button className="plain" onClick={() => setChosen(key)}>{text(key.name) || <i>(empty)</i>}</button></td>
                   <td>{key.type}</td><td>{key.ttl}</td><td>{key.size}</td>
                 </tr>
               ))}
@@ -147,7 +147,7 @@ async function describe(engine: Engine, name: Word, db: number): Promise<Key> {
   return {
     name,
     type: text(type!.reply),
-    ttl: left === -1 ? 'never' : left < 0 ? 'gone' : `in ${duration(left / 1000)}`,
+    ttl: ttl!.reply.type !== 'integer' ? '–' : left === -1 ? 'never' : left < 0 ? 'gone' : `in ${duration(left / 1000)}`,
     size: size!.reply.type === 'integer' ? bytes(Number(size!.reply.value)) : '–',
   };
 }
