@@ -69,6 +69,15 @@ await check('pause stands still, a step goes to another moment, live returns', (
   forward: () => shot('raft-light'),
 }));
 
+await check('keys of the browser and of a list are left to them; those of the page work on a button too', async () => {
+  const isTaken = (where, init) => page.$eval(where, (target, more) =>
+    !target.dispatchEvent(new KeyboardEvent('keydown', { bubbles: true, cancelable: true, ...more })), init);
+  expect(!(await isTaken('body', { key: 'l', ctrlKey: true })), 'Ctrl+L');
+  expect(!(await isTaken('body', { key: 'ArrowLeft', altKey: true })), 'Alt+Left');
+  expect(!(await isTaken('.transport select', { key: ' ' })), 'space in the list of speeds');
+  expect(await isTaken('.transport .primary', { key: 'l' }), 'l on a button');
+});
+
 await check('logs stand side by side and keys are found', async () => {
   await view('log');
   await page.waitForSelector('td.entry:has-text("SET key:9")');

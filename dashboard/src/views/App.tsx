@@ -5,7 +5,7 @@ import { text } from '../state/reply';
 import { Chaos } from './Chaos';
 import { Console } from './Console';
 import { Data } from './Data';
-import { EngineContext, useEngine } from './hooks';
+import { EngineContext, isShortcut, useEngine } from './hooks';
 import { Login } from './Login';
 import { Logs } from './Logs';
 import { Overview } from './Overview';
@@ -40,7 +40,7 @@ function Page() {
   useEffect(() => {
     const follow = () => setTab(tabOfAddress());
     const key = (event: KeyboardEvent) => {
-      if (event.target instanceof HTMLInputElement || event.ctrlKey || event.altKey || event.metaKey) return;
+      if (!isShortcut(event)) return;
       const chosen = tabs[Number(event.key) - 1];
       if (chosen) window.location.hash = chosen.id;
     };

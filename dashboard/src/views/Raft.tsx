@@ -7,7 +7,7 @@ import { clock, count } from '../state/format';
 import { baseKind, familyOf, isReply, legendKinds, termOf } from '../state/glossary';
 import { advance, atStart, FLIGHT_MS, flown, jump, type Playback, range, SPEEDS, step } from '../state/playback';
 import { flightPoint, HEIGHT, linkPath, NODE_RADIUS, nodePoint, WIDTH } from '../state/ring';
-import { useEngine, useFrames } from './hooks';
+import { isShortcut, useEngine, useFrames } from './hooks';
 import { Mark } from './Mark';
 
 const DRAWN_MAX = 160; // messages in the air at once; more would be a smear
@@ -29,7 +29,7 @@ export function Raft() {
 
   useEffect(() => {
     const key = (event: KeyboardEvent) => {
-      if (event.target instanceof HTMLInputElement || event.target instanceof HTMLButtonElement) return;
+      if (!isShortcut(event) || (event.key === ' ' && event.target instanceof HTMLButtonElement)) return;
       if (event.key === ' ') setPlayback((p) => ({ ...p, paused: !p.paused, live: false }));
       else if (event.key === 'ArrowLeft') stepBy(-1);
       else if (event.key === 'ArrowRight') stepBy(1);

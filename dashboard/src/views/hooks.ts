@@ -24,3 +24,8 @@ export function useFrames(draw: (elapsedMs: number) => void): void {
     return () => cancelAnimationFrame(frame);
   }, []);
 }
+
+// Not a key of the browser, nor of a field that has the focus.
+export function isShortcut({ target, ctrlKey, altKey, metaKey }: KeyboardEvent): boolean {
+  return !(target instanceof HTMLInputElement || target instanceof HTMLSelectElement || ctrlKey || altKey || metaKey);
+}
