@@ -105,6 +105,7 @@ await check('the killed node comes back by a click', async () => {
   await view('chaos');
   await page.click('article[data-node="1"] button:has-text("Start")');
   await page.waitForSelector('article[data-node="1"] .role.follower');
+  expect(!(await page.textContent('footer')).includes('does not answer'), 'the footer has not noticed');
 });
 
 await check('the leader is isolated, another takes over, healing brings all back', async () => {

@@ -110,11 +110,11 @@ function Verdict() {
 function Speaking() {
   const { cluster } = useEngine();
   const speaking = cluster.seats.find((seat) => seat.origin === cluster.speaking);
-  const served = cluster.speaking === window.location.origin;
+  const served = cluster.seats.some((seat) => seat.origin === window.location.origin && seat.failedSince === 0);
   return (
     <footer data-speaking={cluster.speaking}>
       Speaks through node {speaking?.id ?? '?'} at {cluster.speaking}
-      {!served && ', as the node that served this page does not answer'}. Keys 1 to 6 choose a view.
+      {!served && cluster.speaking !== window.location.origin && ', as the node that served this page does not answer'}. Keys 1 to 6 choose a view.
     </footer>
   );
 }
