@@ -90,8 +90,10 @@ static void watcher_free(struct watcher *l)
     struct http *h = l->http;
     queue_remove(&l->node);
     free(l);
-    if (--h->watcher_count == 0)
-        sights_look(node_sights(h->server->node), false);
+    if (--h->watcher_count > 0)
+        return;
+    sights_look(node_sights(h->server->node), false);
+    buf_clear(&h->last_state); /* nothing keeps it current from here on */
 }
 
 /* The connection is gone; evhttp has taken it off the request, which is ours to end. */
@@ -219,5 +221,4 @@ void events_close(struct http *h)
 {
     while (!queue_is_empty(&h->watchers))
         watcher_end(container_of(queue_first(&h->watchers), struct watcher, node));
-    buf_clear(&h->last_state);
 }

@@ -3,6 +3,7 @@
 #include "node/consensus_internal.h"
 
 #define STATE_EVERY_US 50000 /* indexes alone change all the time */
+#define STATE_AGAIN_US 1000000 /* unchanged too: the page keeps only the last minute */
 
 static void tell(struct consensus *c, const struct sight *sight)
 {
@@ -87,7 +88,7 @@ void sight_turn(struct consensus *c)
         .persisted_index = raft.persisted_index, .last_index = raft.last_index};
     const uint64_t sum = c->commit_index + c->applied_index + raft.persisted_index +
                          raft.last_index; /* they rise, but for a truncation: that changes last */
-    if (w->told_us != 0 && !is_news && sum == w->sum)
+    if (w->told_us != 0 && !is_news && sum == w->sum && c->now_us < w->told_us + STATE_AGAIN_US)
         return;
     *w = (struct watched){.told_us = c->now_us, .role = c->role, .term = c->term,
                           .leader = c->leader, .sum = sum};

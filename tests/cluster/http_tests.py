@@ -1019,6 +1019,26 @@ def messages_and_states_are_told_as_they_happen():
         cluster.wait_writable()
 
 
+def the_state_is_told_again_and_never_from_an_earlier_look() -> None:
+    with HttpCluster(count=1) as cluster:
+        node = cluster.nodes[0]
+        first = Listener(node)
+
+        def is_repeated() -> bool:
+            states = [{**state, "t": 0} for state in first.events("state")]
+            return len(states) > 1 and states[-1] == states[-2]
+        wait_until(is_repeated)
+        first.socket.shutdown(socket.SHUT_RDWR)
+        first.close()
+        api(node, "/api/node")  # by the same thread, which has seen the listener go
+        node.call("SET", "unseen", "1")
+        last = api(node, "/api/node")["log"]["last"]
+        second = Listener(node)
+        wait_until(lambda: second.events("state"))
+        assert second.events("state")[0]["last"] >= last, (last, second.events("state"))
+        second.close()
+
+
 def listeners_are_bounded_and_harm_nobody():
     with HttpCluster(count=2) as cluster:
         node = cluster.nodes[0]
@@ -1294,6 +1314,7 @@ TESTS = [
     the_last_hour_is_kept,
     busy_keys_are_told_to_those_who_may_ask,
     a_login_holds_on_all_nodes_until_the_password_is_another, files_are_given_from_their_directory_alone,
+    the_state_is_told_again_and_never_from_an_earlier_look,
     messages_and_states_are_told_as_they_happen, listeners_are_bounded_and_harm_nobody,
     a_listener_that_reads_nothing_is_cut_off_and_the_others_go_on, events_are_told_to_those_who_may_run_info,
     an_administrator_breaks_the_cluster_and_nothing_acknowledged_is_lost,
