@@ -85,6 +85,8 @@ await check('logs stand side by side and keys are found', async () => {
   await view('data');
   await page.click('button.plain:has-text("key:3")');
   await page.waitForSelector('.value td:has-text("value 3")');
+  const [list, value] = await Promise.all(['.data > .card', '.value'].map((card) => page.locator(card).first().boundingBox()));
+  expect(value.x >= list.x + list.width, 'the value is not beside the keys');
 });
 
 await check('the serving node, the leader, is killed by a click: a new leader within two seconds', async () => {

@@ -121,8 +121,8 @@ export function Data() {
         )}
         {!busy && hasMore(found, keys.length) && <button onClick={() => void search(found, keys, searched, db)}>More keys</button>}
       </section>
-      <LargestTable key={db} db={db} />
       {chosen && <Value key={JSON.stringify([db, chosen.name])} chosen={chosen} db={db} />}
+      <LargestTable key={db} db={db} />
     </div>
   );
 }
