@@ -145,7 +145,7 @@ function Transport({ playback, set, stepBy }: TransportProps) {
   const { start, end } = range(engine.film, engine.now());
   const behind = Math.max(0, (end - playback.at) / 1000);
   return (
-    <div className="transport" data-paused={playback.paused} data-at={playback.at.toFixed(1)}>
+    <div className="transport" data-paused={playback.paused} data-at={playback.at}>
       <button onClick={() => stepBy(-1)} aria-label="step back" title="step back (←)">‹</button>
       <button
         className="primary"
