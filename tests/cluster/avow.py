@@ -297,7 +297,10 @@ class Node:
             self.process.wait()
 
     def pause(self):
-        self.process.send_signal(signal.SIGSTOP)
+        """Returns when all its threads stand: the signal goes to one, and the others work on until that one has run."""
+        if self.running():
+            self.process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def resume(self):
         if self.running():

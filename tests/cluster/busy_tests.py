@@ -29,11 +29,6 @@ def await_busy(client: Client) -> None:
         assert time.monotonic() < end, "no script runs"
 
 
-def stop(node: Node) -> None:
-    node.pause()
-    os.waitpid(node.process.pid, os.WUNTRACED)
-
-
 def make_due(node: Node) -> None:
     node.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
     node.call("SET", "due", 1, "PX", 20)
@@ -194,7 +189,7 @@ def a_login_during_a_busy_script_leaves_no_verdict_for_the_next() -> None:
         endless = caller.call("SCRIPT", "LOAD", ENDLESS)
         client.call("DBSIZE")
         for n in others:
-            stop(n)
+            n.pause()
         for who, words in ((caller, ["EVALSHA_RO", endless, 0]), (client, ["AUTH", "default", "any"])):
             who.socket.sendall(encode(["PING"]) + encode(words))
             assert who.receive() == b"PONG"
@@ -205,7 +200,7 @@ def a_login_during_a_busy_script_leaves_no_verdict_for_the_next() -> None:
         assert [client.receive(), client.receive()] == [b"OK", b"OK"]
         other.call("DBSIZE")
         for n in others:
-            stop(n)
+            n.pause()
         client.send("AUTH", "default", "any")
         assert not select.select([client.socket], [], [], 0.3)[0], "answered without a majority"
         for n in others:

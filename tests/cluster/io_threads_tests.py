@@ -331,7 +331,6 @@ def a_waiting_client_whose_end_comes_with_bytes_is_gone() -> None:
         client.socket.sendall(b"\n" * (1 << 16))
         wait_for(lambda: b" qbuf=65536 " in control.call("CLIENT", "LIST", "ID", number), "that is read ahead")
         node.pause()
-        os.waitpid(node.process.pid, os.WUNTRACED)
         client.send("PING")
         client.close()
         node.resume()
