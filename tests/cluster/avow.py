@@ -23,6 +23,8 @@ OPTIONS = os.environ.get("AVOW_OPTIONS", "").split()  # of all nodes of this bui
 SUPPRESSIONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tsan.supp")
 # For builds with --enable-sanitizers=thread; others do not look at it.
 os.environ["TSAN_OPTIONS"] = "suppressions=%s:%s" % (SUPPRESSIONS, os.environ.get("TSAN_OPTIONS", ""))
+# Options of a scenario whose leader has to stay. By default a stall of 200 ms, of its disk or its processor, costs a leader its office.
+ONE_LEADER = ("--election-ticks", "200")
 PREFIX = "aw" # of bridges, links, namespaces; the process id follows: at most 15 bytes for a link
 
 

@@ -4,7 +4,7 @@ import random
 import shutil
 import time
 
-from avow import Client, Cluster, ReplyError
+from avow import ONE_LEADER, Client, Cluster, ReplyError
 from disk_tests import SmallDisk, fill, needs_mounts, wait_written
 from shim import DELAY, FAIL, FAIL_ONCE, FLIP, FULL, HANG, LIE, READ, SYNC, WRITE, BadDisk, files_of, flip
 from snapshot_tests import OPTIONS as SMALL_LOGS
@@ -214,7 +214,7 @@ def a_disk_that_lies_about_syncs_is_found_out():
         assert victim.process.wait(20) != 0
         assert "remove its state and log together" in victim.log_tail(), victim.log_tail()
         rejoin(cluster, victim, number)
-    with_bad_disks(scenario, power_loss=True)
+    with_bad_disks(scenario, power_loss=True, options=ONE_LEADER)
 
 
 # --- changed bits -----------------------------------------------------------------------------------
@@ -234,7 +234,7 @@ def rejoin(cluster, node, old):
 
 
 def flipped_bits_in_the_log_are_not_believed():
-    with Cluster(namespaces=False) as cluster:
+    with Cluster(namespaces=False, options=ONE_LEADER) as cluster:
         cluster.form()
         for i in range(300):
             cluster.nodes[0].call("SET", "bits:%d" % i, "x" * 100)
@@ -516,7 +516,7 @@ def a_leader_keeps_a_damaged_state_that_no_other_voter_has():
         wait_for("no snapshot came", lambda: log_says(laggard, "a snapshot was installed"), 30)
         cluster.wait_ready(laggard)
         assert laggard.call("GET", "formed") == b"1"
-    with_bad_disks(scenario, options=("--log-keep", "1mb"))
+    with_bad_disks(scenario, options=(*ONE_LEADER, "--log-keep", "1mb"))
 
 
 def a_laggard_gets_in_though(harm, words):

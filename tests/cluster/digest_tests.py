@@ -32,7 +32,7 @@ def damage(cluster, node):
 
 
 def a_node_whose_state_differs_is_quarantined_until_it_is_replaced():
-    with Cluster(3, options=("--digest-every", "8")) as cluster:
+    with Cluster(3, options=("--digest-every", "8"), steady_disk=True) as cluster:
         cluster.form()
         bad = cluster.leader()  # it has to hand over first
         good = [n for n in cluster.nodes if n is not bad]
@@ -138,7 +138,7 @@ def an_older_copy_of_a_directory_is_found_out():
 
 
 def the_doctor_says_what_is_wrong():
-    with Cluster(3) as cluster:
+    with Cluster(3, steady_disk=True) as cluster:
         cluster.nodes[0].start()
         cluster.wait_writable(nodes=cluster.nodes[:1])
         cluster.nodes[1].start()

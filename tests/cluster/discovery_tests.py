@@ -5,7 +5,7 @@ import logging
 import re
 from typing import Any
 
-from avow import Client, Cluster, Node, Skipped, free_ports, redis_py
+from avow import ONE_LEADER, Client, Cluster, Node, Skipped, free_ports, redis_py
 from backup_tests import backup, check
 from io_threads_tests import client_over, connects
 from settings_tests import forwarded
@@ -23,7 +23,7 @@ def ports_in(cluster_nodes: str) -> set[int]:
 
 
 def each_node_may_have_any_ports() -> None:
-    with Cluster(3, namespaces=False, options=["--cluster-enabled", "yes"]) as cluster:
+    with Cluster(3, namespaces=False, options=[*ONE_LEADER, "--cluster-enabled", "yes"]) as cluster:
         tls = cluster.directory + "/tls"
         secure = [Secure(cluster, node, tls) for node in reversed(cluster.nodes)]
         peer_ports, sentinel_ports = (dict(zip(cluster.nodes, free_ports(3))) for _ in range(2))
@@ -100,7 +100,7 @@ def a_node_that_is_cut_off_or_removed_draws_no_clients() -> None:
     """It is the first in the clients' lists."""
     redis = redis_py()
     logging.getLogger("redis.cluster").disabled = True  # a traceback for each node that it passes over
-    with Cluster(3, options=["--cluster-enabled", "yes"]) as cluster:
+    with Cluster(3, options=["--cluster-enabled", "yes"], steady_disk=True) as cluster:
         if not cluster.namespaces:
             raise Skipped("a partition needs network namespaces")
         cluster.form()
@@ -177,7 +177,7 @@ def switch(old: int, new: int) -> list[bytes]:
 
 
 def a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is() -> None:
-    with Cluster(3, namespaces=False, steady_disk=True) as cluster:
+    with Cluster(3, namespaces=False, options=ONE_LEADER, steady_disk=True) as cluster:
         old, node, new = cluster.nodes
         inner, outer = free_ports(1)[0], new.port + 10000
         new.options += ["--peer-port", str(inner), "--announce-peer-port", str(outer)]
@@ -196,7 +196,7 @@ def a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is() -> None:
 
 
 def a_switch_is_told_over_tls_with_the_ports_of_tls() -> None:
-    with Cluster(2, namespaces=False, options=["--tls-auth-clients", "no"], steady_disk=True) as cluster:
+    with Cluster(2, namespaces=False, options=[*ONE_LEADER, "--tls-auth-clients", "no"], steady_disk=True) as cluster:
         old, new = (Secure(cluster, node, cluster.directory + "/tls") for node in cluster.nodes)
         cluster.form()
         plain, secured = (client_over(connect()) for connect in connects(old.node, old.port, old.ca))
@@ -238,7 +238,7 @@ def the_sentinel_port_asks_for_the_password_by_default() -> None:
 
 def a_sentinel_client_with_a_password_passes_over_a_node_that_sheds() -> None:
     redis = redis_py()
-    with Cluster(3, namespaces=False) as cluster:
+    with Cluster(3, namespaces=False, options=ONE_LEADER) as cluster:
         addresses = form_with_sentinels(cluster)
         first, admin = (Client(node.address) for node in cluster.nodes[:2])
         admin.call("CONFIG", "SET", "requirepass", "secret")

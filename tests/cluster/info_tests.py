@@ -3,7 +3,7 @@ import os
 import socket
 import time
 
-from avow import SERVER, Client, Cluster
+from avow import ONE_LEADER, SERVER, Client, Cluster
 from config_tests import refused
 from http_tests import HttpCluster, samples
 from snapshot_tests import wait_for
@@ -174,7 +174,7 @@ def info_tells_of_the_process_and_of_full_copies() -> None:
 
 def a_node_that_nobody_asks_learns_of_changed_members() -> None:
     """A transaction cannot wait for the list, and any other INFO would fetch it."""
-    with Cluster(namespaces=False) as cluster:
+    with Cluster(namespaces=False, options=ONE_LEADER) as cluster:
         cluster.form()
         leader, (node, gone) = cluster.leader(), cluster.followers()
         client = Client(node.address)

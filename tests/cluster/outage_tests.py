@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from avow import Client, Cluster, Node, ReplyError, encode, fresh_seed
+from avow import ONE_LEADER, Client, Cluster, Node, ReplyError, encode, fresh_seed
 from block_tests import wait_blocked
 
 OPTIONS = ["--quorum-wait-ms", "2000"]
@@ -88,7 +88,7 @@ def a_spare_that_is_cut_off_invalidates_its_clients_caches() -> None:
 
 
 def a_removed_node_lets_nobody_wait_for_ever() -> None:
-    with Cluster(namespaces=False) as cluster:
+    with Cluster(namespaces=False, options=ONE_LEADER) as cluster:
         cluster.form()
         node = cluster.followers()[0]
         idle, waiting = Client(node.address), []

@@ -5,7 +5,7 @@ import socket
 import struct
 import time
 
-from avow import Client, Cluster, encode, fresh_seed
+from avow import ONE_LEADER, Client, Cluster, encode, fresh_seed
 from import_tests import Source, sources
 from pairs_tests import Wire
 from pubsub_tests import subscribe, wait_count
@@ -151,7 +151,7 @@ def waits_for_one_entry_end_each_by_its_own_terms() -> None:
 
 
 def wait_counts_no_members_that_were_removed() -> None:
-    with Cluster(namespaces=False, steady_disk=True) as cluster:
+    with Cluster(namespaces=False, options=ONE_LEADER, steady_disk=True) as cluster:
         cluster.form()
         client = Client(cluster.leader().address)
         for node in cluster.followers():

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import time
 
-from avow import Client, Cluster, Node, ReplyError, Skipped, encode, redis_py
+from avow import ONE_LEADER, Client, Cluster, Node, ReplyError, Skipped, encode, redis_py
 from block_tests import wait_blocked
 from outage_tests import outcome, without_majority
 from snapshot_tests import wait_for
@@ -157,7 +157,7 @@ def a_sentinel_client_leaves_a_leader_that_is_cut_off() -> None:
 
 def requests_that_wait_on_a_node_end_when_it_learns_of_its_removal() -> None:
     """Also without the setting."""
-    with Cluster(namespaces=False, options=PATIENT) as cluster:
+    with Cluster(namespaces=False, options=[*PATIENT, *ONE_LEADER]) as cluster:
         cluster.form()
         leader, node = cluster.leader(), cluster.followers()[0]
         reader, writer = Client(node.address), Client(node.address)

@@ -4,7 +4,7 @@ from __future__ import annotations
 import contextlib
 import os
 
-from avow import Client, Cluster, Node
+from avow import ONE_LEADER, Client, Cluster, Node
 from snapshot_tests import wait_for
 
 ROUNDS = int(os.environ.get("AVOW_TURNOVER", "36"))
@@ -24,7 +24,7 @@ def check_neighbours(new: Node, old: Node) -> None:
 
 def nodes_find_each_other_after_many_replacements() -> None:
     """So little is written that the log keeps every configuration."""
-    with Cluster(4, namespaces=False, steady_disk=True, options=["--cluster-enabled", "yes"]) as cluster:
+    with Cluster(4, namespaces=False, steady_disk=True, options=[*ONE_LEADER, "--cluster-enabled", "yes"]) as cluster:
         for node in cluster.nodes:
             node.options = ["--announce-port", str(node.number)]  # none that others could guess
         cluster.form()

@@ -2,7 +2,7 @@
 import random
 import time
 
-from avow import Client, Cluster, Node
+from avow import ONE_LEADER, Client, Cluster, Node
 from digest_tests import count_up, damage
 from snapshot_tests import OPTIONS, wait_for, write_much
 
@@ -74,7 +74,7 @@ def nodes_rest_while_their_clients_wait() -> None:
 
 
 def nodes_rest_when_they_are_out_of_service() -> None:
-    with Cluster(4, namespaces=False, options=["--digest-every", "8"]) as cluster:
+    with Cluster(4, namespaces=False, options=[*ONE_LEADER, "--digest-every", "8"]) as cluster:
         cluster.form()
         leader, (removed, bad, _) = cluster.leader(), cluster.followers()
         leader.call("RAFT", "REMOVE", removed.info("raft")["raft_node_id"])
