@@ -124,6 +124,7 @@ def no_room_for_the_log_s_files(choose):
         victim.disk.heal()
         wait_written(victim, 30)
         cluster.check_equal(60)
+        wait_for("it does not say so", lambda: log_says(victim, "writes go on"))
         assert log_count(victim, "writes go on") == 1
         for i in (acknowledged + numbers)[::50]:
             assert len(victim.call("GET", "fill:%d" % i)) > 0

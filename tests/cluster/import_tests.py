@@ -18,7 +18,7 @@ from typing import Any
 from avow import Client, Cluster, ReplyError, Skipped
 from memory_tests import resident_mb
 from shim import HANG, SYNC, BadDisk
-from snapshot_tests import wait_for
+from snapshot_tests import log_says, wait_for
 
 IMPORT = os.environ.get("AVOW_IMPORT", "./avow-import")
 LIBRARY = "#!lua name=lib\nredis.register_function('twice', function(k, a) return a[1] * 2 end)"
@@ -380,8 +380,7 @@ def a_file_that_redis_left_is_kept() -> None:
         with open(path, "wb") as file:
             file.write(old)
         cluster.form()
-        with open(os.path.join(node.home, "avow.log"), encoding="utf-8") as file:
-            assert "data of Redis is in the directory" in file.read()
+        wait_for("the file is not named", lambda: log_says(node, "data of Redis is in the directory"))
         for _ in range(2):
             assert node.call("SAVE") == b"OK"
             with open(path + ".redis", "rb") as file:

@@ -10,6 +10,7 @@ import threading
 import time
 
 from avow import Client, Cluster, ReplyError, Skipped, free_ports, is_sanitized, SERVER
+from snapshot_tests import log_says, wait_for
 
 
 def with_one_node(test):
@@ -334,11 +335,10 @@ def a_copy_that_runs_beside_its_original_is_kept_out():
         cluster.wait_writable()
         cluster.nodes.append(copy)
         copy.start()
+        wait_for("the copy is not named", lambda: all(log_says(node, "two processes run as node 2") for node in (first, third)))
         time.sleep(2)
         lost = original.log_tail(100000).count("connection lost")
         assert lost < 20, "%d connections were lost" % lost
-        for node in (first, third):
-            assert "two processes run as node 2" in node.log_tail(100), node.log_tail()
         assert original.call("INCR", "count") == 1
         assert [node.call("GET", "count") for node in (first, third)] == [b"1", b"1"]
         cluster.check_logs()

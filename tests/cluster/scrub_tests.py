@@ -55,7 +55,8 @@ def a_bad_block_that_nobody_reads_is_found_and_remembered() -> None:
         node.call("CONFIG", "SET", "scrub-interval", "1")
         wait_for("it is not found", lambda: figure(node, "scrub_failed") == 1)
         assert "checksum" in outcome(begin_scrub(node))
-        assert node.call("PING") == b"PONG" and log_says(node, "state is not sound")
+        wait_for("it is not logged", lambda: log_says(node, "state is not sound"))
+        assert node.call("PING") == b"PONG"
 
         node.kill()
         node.start()

@@ -75,7 +75,7 @@ def a_laggard_and_a_new_node_catch_up_by_snapshots():
         late.start()
         add(cluster, late)
         cluster.nodes.append(late)
-        assert log_says(late, "a snapshot was installed"), "the log was not cut"
+        wait_for("the log was not cut", lambda: log_says(late, "a snapshot was installed"))
         cluster.check_equal(60)
         for node in cluster.nodes: # each on its own: what it starts on is what it had
             node.kill()
@@ -126,7 +126,10 @@ def a_receiver_that_is_killed_again_and_again_catches_up():
         cluster.form()
         laggard = cluster.followers()[0]
         laggard.kill()
+        others = [node for node in cluster.nodes if node is not laggard]
+        last = max(int(node.info("raft")["raft_log_last_index"]) for node in others)
         write_much(cluster.leader(), MEGABYTES, chance)
+        wait_for("it needs no snapshot", lambda: all(int(node.info("raft")["raft_log_first_index"]) > last + 1 for node in others))
         for _ in range(8):
             laggard.start()
             time.sleep(chance.random())
@@ -134,7 +137,6 @@ def a_receiver_that_is_killed_again_and_again_catches_up():
         laggard.start()
         cluster.wait_writable()
         cluster.check_equal(60)
-        assert log_says(laggard, "a snapshot was installed")
         cluster.check_logs()
 
 
