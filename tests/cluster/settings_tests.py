@@ -31,6 +31,8 @@ def a_spare_takes_the_place_of_a_dead_voter() -> None:
         first.kill()
         wait_until(lambda: all("voter=0" in node.info("raft")["raft_peer_1"] for node in (second, third, spare)),
                    "the dead voter keeps its vote")
+        wait_until(lambda: all(b"members is under way" not in node.call("RAFT", "DOCTOR") for node in (third, spare)),
+                   "the old voters still count")
         second.kill()
         cluster.wait_writable(nodes=[third, spare])
         first.start()
