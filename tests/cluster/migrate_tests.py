@@ -263,7 +263,7 @@ def a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other() -> None:
 
 def a_lost_majority_is_waited_for_once_and_not_for_each_key() -> None:
     keys = ["key:%d" % i for i in range(100)]
-    with Cluster(2, namespaces=False, options=["--quorum-wait-ms", "500"]) as cluster, \
+    with Cluster(2, namespaces=False, options=["--quorum-wait-ms", "2000"]) as cluster, \
             socket.create_server(("127.0.0.1", 0)) as listener:
         cluster.form()
         node = cluster.leader()
