@@ -227,6 +227,7 @@ class Node:
         self.home = os.path.join(cluster.directory, "node-%d" % number)
         os.makedirs(self.home, exist_ok=True)
         self.process = None
+        self.is_paused = False
         self.founder = number == 1
         self.wrapper = []  # what starts the server: env and its settings (shim.py)
         self.options = []  # of this node alone
@@ -260,6 +261,7 @@ class Node:
         self.process = subprocess.Popen(self.command(*extra), stdin=subprocess.DEVNULL, stdout=output,
                                         stderr=output, start_new_session=True)
         output.close()
+        self.is_paused = False
         if wait:
             self.wait_port()
 
@@ -303,8 +305,10 @@ class Node:
         if self.running():
             self.process.send_signal(signal.SIGSTOP)
             os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+            self.is_paused = True
 
     def resume(self):
+        self.is_paused = False
         if self.running():
             self.process.send_signal(signal.SIGCONT)
 
@@ -481,7 +485,7 @@ class Cluster:
         while time.monotonic() < end:
             for node in self.nodes:
                 try:
-                    if node.running() and node.info("raft").get("raft_role") == "leader":
+                    if node.running() and not node.is_paused and node.info("raft").get("raft_role") == "leader":
                         return node
                 except (ReplyError, OSError):
                     pass
