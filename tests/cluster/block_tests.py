@@ -148,6 +148,7 @@ def a_client_of_another_node_is_unblocked():
                 client = Client(a.address, 30)
                 number = str(client.call("CLIENT", "ID"))
                 client.call("SET", "k", "v")  # WAIT has something to wait for
+                assert client.call("WAIT", 2, 0) == 2
                 client.send(*words)
                 wait_blocked(a, 1)
                 assert asks.call("CLIENT", "UNBLOCK", number, "ERROR") == 1
