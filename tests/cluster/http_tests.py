@@ -12,7 +12,7 @@ import subprocess
 import threading
 import time
 
-from avow import SERVER, Client, Cluster, ReplyError, Skipped, free_ports, is_sanitized
+from avow import ONE_LEADER, SERVER, Client, Cluster, ReplyError, Skipped, free_ports, is_sanitized
 from input_tests import fails_with, half_closed, talk
 
 CLIENTS_MAX = 256  # HTTP_CLIENTS_MAX
@@ -181,7 +181,7 @@ NO_FIGURES = set("""
     slave_expires_tracked_keys instantaneous_eventloop_cycles_per_sec instantaneous_eventloop_duration_usec
 """.split())
 UNITS = {"server_time_usec": 1e-6, "raft_log_sync_last_usec": 1e-6, "raft_log_sync_max_usec": 1e-6,
-         "raft_backup_ms": 1e-3, "raft_archive_failing_ms": 1e-3}
+         "raft_backup_ms": 1e-3, "raft_archive_failing_ms": 1e-3, "raft_paced_ms": 1e-3}
 # These say the same in two moments, and when there was no flush yet INFO says when the process began.
 MOVING = {"server_time_usec", "uptime_in_seconds", "used_cpu_sys", "used_cpu_user", "used_memory", "used_memory_rss",
           "used_memory_peak", "total_connections_received", "total_net_input_bytes", "total_net_output_bytes",
@@ -205,7 +205,7 @@ def is_number(text):
 
 
 def every_figure_of_info_is_a_metric():
-    with HttpCluster() as cluster:
+    with HttpCluster(options=ONE_LEADER) as cluster:
         for i in range(50):
             cluster.nodes[i % 3].call("SET", "key:%d" % i, "x", "EX", "1000")
         try:
@@ -983,7 +983,7 @@ class Listener:
 
 
 def messages_and_states_are_told_as_they_happen():
-    with HttpCluster() as cluster:
+    with HttpCluster(options=ONE_LEADER) as cluster:
         leader = cluster.leader()
         listeners = {node.number: Listener(node) for node in cluster.nodes}
         time.sleep(3)
