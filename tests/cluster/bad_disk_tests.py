@@ -4,7 +4,7 @@ import random
 import shutil
 import time
 
-from avow import ONE_LEADER, Client, Cluster, ReplyError
+from avow import ONE_LEADER, Client, Cluster, Node, ReplyError
 from disk_tests import SmallDisk, fill, needs_mounts, wait_written
 from shim import DELAY, FAIL, FAIL_ONCE, FLIP, FULL, HANG, LIE, READ, SYNC, WRITE, BadDisk, files_of, flip
 from snapshot_tests import OPTIONS as SMALL_LOGS
@@ -460,12 +460,24 @@ def flipped_bits_in_a_snapshot_are_not_installed():
     with_bad_disks(scenario, options=SMALL_LOGS)
 
 
+def leave_behind(cluster: Cluster, megabytes: int) -> tuple[Node, Node]:
+    """The leader, and a dead follower that only a snapshot brings back. For election-ticks up to 50."""
+    leader, laggard, other = cluster.leader(), *cluster.followers()
+    laggard.kill()
+    time.sleep(0.6)  # for an election timeout the log is kept for it
+    last = int(leader.info("raft")["raft_log_last_index"])
+    write_much(leader, megabytes, random.Random(8))
+    for node in (leader, other):
+        node.call("DBSIZE")  # it has applied all
+        node.call("SAVE")
+    wait_for("the logs were not cut",
+             lambda: all(int(n.info("raft")["raft_log_first_index"]) > last + 1 for n in (leader, other)), 20)
+    return leader, laggard
+
+
 def a_leader_that_finds_its_state_damaged_leaves_the_sending_to_another():
     def scenario(cluster):
-        laggard = cluster.followers()[0]
-        laggard.kill()
-        write_much(cluster.leader(), 20, random.Random(8))
-        leader = cluster.leader()
+        leader, laggard = leave_behind(cluster, 20)
         leader.disk.set(FLIP, READ, "state/checkpoint")
         laggard.start()
         words = wait_end(leader, 30)
@@ -478,7 +490,7 @@ def a_leader_that_finds_its_state_damaged_leaves_the_sending_to_another():
         cluster.wait_writable()
         cluster.check_equal(60)
         cluster.check_logs()
-    with_bad_disks(scenario, options=SMALL_LOGS)
+    with_bad_disks(scenario, options=(*SMALL_LOGS, "--election-ticks", "50"))
 
 
 def a_node_whose_sync_hangs_outlasts_restarts_of_another():
@@ -523,16 +535,7 @@ def a_leader_keeps_a_damaged_state_that_no_other_voter_has():
 def a_laggard_gets_in_though(harm, words):
     """The leader's state has a fault that only a snapshot meets. It goes on, with that state."""
     def scenario(cluster):
-        leader, laggard, other = cluster.leader(), *cluster.followers()
-        laggard.kill()
-        time.sleep(0.6)  # for an election timeout the log is kept for it
-        last = int(leader.info("raft")["raft_log_last_index"])
-        write_much(leader, 4, random.Random(8))
-        for node in (leader, other):
-            node.call("DBSIZE")  # it has applied all
-            node.call("SAVE")
-        wait_for("the logs were not cut",
-                 lambda: all(int(n.info("raft")["raft_log_first_index"]) > last + 1 for n in (leader, other)), 20)
+        leader, laggard = leave_behind(cluster, 4)
         harm(leader)
         laggard.start()
         wait_for("no snapshot came", lambda: log_says(laggard, "a snapshot was installed"), 20)
