@@ -1011,8 +1011,8 @@ def messages_and_states_are_told_as_they_happen():
         leader.kill()
         new = cluster.leader()
         wait_until(lambda: listeners[new.number].events("state")[-1]["role"] == "leader")
-        kinds = {m["kind"] for m in listeners[new.number].events("message")}
-        assert {"pre_vote", "pre_vote_reply", "vote", "vote_reply"} <= kinds, kinds
+        election = {"pre_vote", "pre_vote_reply", "vote", "vote_reply"}
+        wait_until(lambda: election <= {m["kind"] for m in listeners[new.number].events("message")})
         terms = [s["term"] for s in listeners[new.number].events("state")]
         assert terms == sorted(terms) and terms[-1] > terms[0]
         leader.start()
