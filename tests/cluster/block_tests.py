@@ -2,7 +2,7 @@
 who waits is served whoever leads."""
 import time
 
-from avow import Client, Cluster, ReplyError
+from avow import ONE_LEADER, Client, Cluster, ReplyError
 
 CLIENTS = 100
 
@@ -34,8 +34,8 @@ def wait_blocked(node, count, seconds=20):
     raise AssertionError("node %d has %d blocked clients, not %d" % (node.number, blocked(node), count))
 
 
-def with_cluster(scenario):
-    with Cluster() as cluster:
+def with_cluster(scenario, options=()):
+    with Cluster(options=options) as cluster:
         cluster.form()
         scenario(cluster)
         cluster.restart_dead()
@@ -166,7 +166,7 @@ def a_client_of_another_node_is_unblocked():
                 except (OSError, EOFError):
                     client.close()
                 assert asks.call("CLIENT", "KILL", "ID", number) == 0
-    with_cluster(scenario)
+    with_cluster(scenario, ONE_LEADER)
 
 
 def who_waits_is_served_at_once_on_every_node():
