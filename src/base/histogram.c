@@ -33,9 +33,9 @@ static void add_to(atomic_uint_fast64_t *figure, uint64_t value)
                           memory_order_relaxed);
 }
 
-static uint32_t bucket_count(const struct histogram *h, size_t bucket)
+static uint64_t bucket_count(const struct histogram *h, size_t bucket)
 {
-    return (uint32_t)atomic_load_explicit(&h->buckets[bucket], memory_order_relaxed);
+    return atomic_load_explicit(&h->buckets[bucket], memory_order_relaxed);
 }
 
 uint64_t histogram_count(const struct histogram *h)
@@ -53,7 +53,7 @@ void histogram_add(struct histogram *h, uint64_t ns)
     const uint64_t in_range = ns < 1 ? 1 : ns > HISTOGRAM_NS_MAX ? HISTOGRAM_NS_MAX : ns;
     const size_t bucket = bucket_of(in_range);
     CHECK(bucket < HISTOGRAM_BUCKETS);
-    atomic_store_explicit(&h->buckets[bucket], bucket_count(h, bucket) + 1, memory_order_relaxed);
+    add_to(&h->buckets[bucket], 1);
     add_to(&h->sum_ns, ns);
     add_to(&h->count, 1);
 }
@@ -92,7 +92,7 @@ void histogram_since(struct histogram *added, const struct histogram *now,
 {
     uint64_t count = 0;
     for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
-        const uint32_t more = bucket_count(now, i) - bucket_count(then, i);
+        const uint64_t more = bucket_count(now, i) - bucket_count(then, i);
         atomic_store_explicit(&added->buckets[i], more, memory_order_relaxed);
         count += more;
     }

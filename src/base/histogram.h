@@ -17,7 +17,7 @@
 
 struct histogram {
     atomic_uint_fast64_t count, sum_ns; /* sum: of all as they were, those beyond a second too */
-    _Atomic uint32_t buckets[HISTOGRAM_BUCKETS];
+    atomic_uint_fast64_t buckets[HISTOGRAM_BUCKETS];
 };
 
 void histogram_add(struct histogram *h, uint64_t ns);

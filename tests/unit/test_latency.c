@@ -52,6 +52,21 @@ static void percentiles_and_counts_follow_the_durations(void **state)
     free(h);
 }
 
+/* LATENCY HISTOGRAM goes on until the buckets add up to the count. */
+static void a_bucket_counts_beyond_32_bits(void **state)
+{
+    (void)state;
+    struct histogram *h = xcalloc(2, sizeof(*h)), *copy = h + 1;
+    h->count = h->buckets[100] = UINT32_MAX;
+    histogram_add(h, 100);
+    histogram_add(h, 900000);
+    assert_int_equal(histogram_at_most(h, HISTOGRAM_NS_MAX), histogram_count(h));
+    assert_int_equal(histogram_percentile_ns(h, 99), 100);
+    histogram_copy(copy, h);
+    assert_int_equal(histogram_count(copy), histogram_count(h));
+    free(h);
+}
+
 /* --- events ----------------------------------------------------------------------------------- */
 
 static void add(struct latency *l, uint64_t time_s, uint64_t ms)
@@ -150,6 +165,7 @@ int main(void)
         cmocka_unit_test(levels_are_those_of_redis),
         cmocka_unit_test(every_duration_lies_within_a_hundredth_of_its_bucket),
         cmocka_unit_test(percentiles_and_counts_follow_the_durations),
+        cmocka_unit_test(a_bucket_counts_beyond_32_bits),
         cmocka_unit_test(a_second_has_one_sample_its_worst),
         cmocka_unit_test(the_graph_is_redis_s),
         cmocka_unit_test(the_report_names_what_was_slow),
