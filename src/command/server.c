@@ -5,6 +5,8 @@
 #include "command/settings.h"
 #include "command/table.h"
 
+#define LEVEL_NUMBERS_END 21 /* below this feature level the numbers of databases wrap */
+
 /* FLUSHDB and FLUSHALL [ASYNC | SYNC]: both only bury, so that they are one */
 static bool parse_flush(struct exec *x)
 {
@@ -14,10 +16,19 @@ static bool parse_flush(struct exec *x)
     return false;
 }
 
+static bool may_flush(struct exec *x, uint64_t key_count)
+{
+    if (key_count == 0 || x->level < LEVEL_NUMBERS_END || keyspace_has_numbers_left(x->keyspace))
+        return true;
+    reply_error(x, "ERR the limit of 4 billion flushes is reached: delete the keys with SCAN and "
+                   "UNLINK, or import the data into a new cluster");
+    return false;
+}
+
 /* FLUSHDB [ASYNC | SYNC] */
 static void flushdb(struct exec *x)
 {
-    if (!parse_flush(x))
+    if (!parse_flush(x) || !may_flush(x, keyspace_size(x->keyspace, x->db)))
         return;
     keyspace_flush(x->keyspace, x->db);
     x->host->flushed(x->host_context, x, x->db);
@@ -27,7 +38,7 @@ static void flushdb(struct exec *x)
 /* FLUSHALL [ASYNC | SYNC] */
 static void flushall(struct exec *x)
 {
-    if (!parse_flush(x))
+    if (!parse_flush(x) || !may_flush(x, keyspace_key_count(x->keyspace)))
         return;
     for (uint32_t db = 0; db < keyspace_database_count(x->keyspace); db++)
         if (keyspace_size(x->keyspace, db) > 0)

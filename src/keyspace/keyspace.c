@@ -515,6 +515,12 @@ uint64_t keyspace_flush(struct keyspace *k, uint32_t db)
     return flushed.size;
 }
 
+/* The rest is for one flush of all databases, and for those that the settings may add. */
+bool keyspace_has_numbers_left(const struct keyspace *k)
+{
+    return k->now_counters.next_number < UINT32_MAX - 2 * DATABASES_MAX;
+}
+
 uint64_t keyspace_next_version(struct keyspace *k)
 {
     CHECK(!k->is_reading);

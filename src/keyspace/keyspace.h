@@ -172,6 +172,9 @@ uint64_t keyspace_mean_deadline(const struct keyspace *k, uint32_t db);
 void keyspace_count_sizes(struct keyspace *k, uint64_t rows);
 void keyspace_swap(struct keyspace *k, uint32_t a, uint32_t b);
 uint64_t keyspace_flush(struct keyspace *k, uint32_t db); /* buries it; returns its former size */
+/* Each flush of a database with keys uses up an internal number. None can be used again: rows of a
+ * flushed database stay until each node has purged them, at a time of its own. */
+bool keyspace_has_numbers_left(const struct keyspace *k);
 
 /* The next number of the replicated counter, for objects' versions; never the same twice. */
 uint64_t keyspace_next_version(struct keyspace *k);

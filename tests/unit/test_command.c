@@ -13,6 +13,7 @@
 #include "command_world.h"
 #include "keyspace/cache.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/keyspace_state.h"
 #include "machine/entry.h"
 
 #define CACHE_BYTES (8 << 20)
@@ -366,6 +367,31 @@ static void writes_that_grow_are_refused_over_maxmemory(void **state)
     world_close(&w);
 }
 
+static void no_database_gets_the_number_of_another(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, CACHE_BYTES);
+    world_run_line(&w, "set kept 1");
+    world_run_line(&w, "select 1");
+    w.keyspace->now_counters.next_number = UINT32_MAX - 3 * DATABASES_MAX;
+    uint32_t flushes = 0;
+    for (uint32_t i = 0; i < 4 * DATABASES_MAX; i++) {
+        world_run_line(&w, "set other 1");
+        flushes += bytes_equal(world_run_line(&w, "flushdb"), BYTES("+OK\r\n"));
+        assert_true(keyspace_database_number(w.keyspace, 1) > 0);
+    }
+    assert_int_equal(flushes, DATABASES_MAX);
+    assert_int_equal(bytes_data(world_run_line(&w, "flushall"))[0], '-');
+    assert_int_equal(keyspace_key_count(w.keyspace), 2);
+
+    world_run_line(&w, "del other");
+    assert_true(bytes_equal(world_run_line(&w, "flushdb"), BYTES("+OK\r\n")));
+    w.level = 20; /* as older builds */
+    assert_true(bytes_equal(world_run_line(&w, "flushall"), BYTES("+OK\r\n")));
+    world_close(&w);
+}
+
 static void watch_tells_database_and_stamp(void **state)
 {
     (void)state;
@@ -673,6 +699,7 @@ int main(void)
         cmocka_unit_test(what_is_not_there_yet_says_so),
         cmocka_unit_test(command_list_names_subcommands_too),
         cmocka_unit_test(writes_that_grow_are_refused_over_maxmemory),
+        cmocka_unit_test(no_database_gets_the_number_of_another),
         cmocka_unit_test(watch_tells_database_and_stamp),
         cmocka_unit_test(keys_are_idle_until_a_command_uses_them),
         cmocka_unit_test(what_restore_says_of_use_is_kept),
