@@ -41,13 +41,15 @@ class Installed:
                 pass
         shutil.rmtree(self.home, ignore_errors=True)
 
-    def run(self, *words: str, given: str = "", directory: Optional[str] = None) -> tuple[int, str]:
+    def run(self, *words: str, given: str = "", directory: Optional[str] = None,
+            password: Optional[str] = None) -> tuple[int, str]:
         """Exit status and all that was said."""
         command = [os.path.join(self.bin, "avow-cluster"), "--dir", directory or self.nodes, "--wait", "60", *words]
         if self.user:
             command = ["setpriv", "--reuid", self.user, "--regid", "nogroup", "--clear-groups", *command]
+        env = {"PATH": os.environ["PATH"], "HOME": self.home, **({"REDISCLI_AUTH": password} if password else {})}
         done = subprocess.run(command, input=given, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              timeout=120, cwd=self.home, env={"PATH": os.environ["PATH"], "HOME": self.home})
+                              timeout=120, cwd=self.home, env=env)
         return done.returncode, done.stdout
 
     def must(self, *words: str, **options: Any) -> str:
@@ -236,6 +238,35 @@ def a_member_is_found_at_its_tls_port() -> None:
                 server.kill()
 
 
+def close_default_user(port: int) -> None:
+    client = Client(("127.0.0.1", port))
+    client.call("ACL", "SETUSER", "admin", "on", ">a password", "~*", "&*", "+@all")
+    client.call("AUTH", "admin", "a password")
+    client.call("ACL", "SETUSER", "default", "off")
+    client.close()
+
+
+def members_are_changed_while_the_default_user_is_off() -> None:
+    ports = free_ports(3)
+    hosts = ["127.0.0.1:%d" % port for port in ports]
+    with Installed(None) as installed:
+        installed.must("create", hosts[0])
+        close_default_user(ports[0])
+        for words, password, want in ((["status"], None, "NOAUTH"), (["status", "--user", "admin"], None, "needs the password"),
+                                      (["add", hosts[1], "--user", "admin", "--node", hosts[0]], "wrong", "WRONGPASS")):
+            status, said = installed.run(*words, password=password)
+            assert status == 1 and want in said, (words, said)
+        assert not listens(ports[1])
+
+        def as_admin(*words: str) -> str:
+            return installed.must("--user", "admin", *words, password="a password")
+
+        as_admin("add", hosts[1])
+        as_admin("replace", hosts[1], hosts[2])
+        assert [line.split()[2] for line in as_admin("status").splitlines()] == [hosts[0], hosts[2]]
+        as_admin("remove", hosts[2])
+
+
 def a_wait_for_a_copy_ends_at_ctrl_c() -> None:
     """A redis-cli that stands for a member which answers all but RAFT REPLACE."""
     with Installed(None) as installed:
@@ -258,6 +289,7 @@ def a_wait_for_a_copy_ends_at_ctrl_c() -> None:
 
 
 TESTS = [a_wait_for_a_copy_ends_at_ctrl_c,
+         members_are_changed_while_the_default_user_is_off,
          a_member_is_found_at_its_tls_port,
          members_are_found_at_any_loopback_address,
          a_secret_goes_to_new_nodes_and_stays_with_members,
