@@ -17,6 +17,7 @@
 #include "server/handshakes.h"
 #include "server/io_threads.h"
 #include "server/listen.h"
+#include "server/node.h"
 #include "server/server.h"
 
 #define BUSY_PERCENT 15 /* of a processor: more than admitting a crowd takes the data loop */
@@ -76,7 +77,9 @@ static void keep_alive(int fd, int interval_s)
     "started the server manually just for testing, restart it with the '--protected-mode no' "    \
     "option. 4) Setup a an authentication password for the default user. NOTE: You only need to " \
     "do one of the above things in order for the server to start accepting connections from the " \
-    "outside.\r\n"
+    "outside."
+/* From another machine, avow-cluster has only this to tell a new node from a member. */
+#define PROTECTED_WAITING_TEXT PROTECTED_TEXT " This node belongs to no cluster yet."
 
 /* A connection that is closed and lingers at an I/O thread is no client, but has a descriptor. */
 static uint64_t room_for_clients(const struct server *s)
@@ -94,7 +97,8 @@ static void admit(struct server *s, struct stream *stream, const struct sockaddr
         return;
     }
     if (s->config.protected_mode && acl_is_open(s) && !is_loopback(address)) {
-        turn_away(s, stream, PROTECTED_TEXT);
+        turn_away(s, stream,
+                  node_id(s->node) == 0 ? PROTECTED_WAITING_TEXT "\r\n" : PROTECTED_TEXT "\r\n");
         return;
     }
     s->stats.connections++;

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 from typing import Any, Optional
 
-from avow import SERVER, Client, Skipped, free_ports, make_certificates
+from avow import SERVER, Client, Cluster, Skipped, free_ports, make_certificates
 from snapshot_tests import wait_for
 
 TOOL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../contrib/avow-cluster")
@@ -192,6 +192,22 @@ def a_founder_that_lost_its_disk_creates_no_second_cluster() -> None:
         assert status == 1 and "waits for a cluster" in said, said
 
 
+def a_member_in_protected_mode_is_told_from_a_node_that_waits() -> None:
+    """Both turn away clients of other machines."""
+    with Cluster(2, options=["--protected-mode", "yes"]) as cluster, Installed(None) as installed:
+        if not cluster.namespaces:
+            raise Skipped("no network namespaces")
+        for node in cluster.nodes:
+            node.start()
+        member, waiting = ("%s:%d" % node.address for node in cluster.nodes)
+        port, = free_ports(1)
+        founder = "127.0.0.1:%d" % port
+        for _ in range(5):  # the node closes while the question is being sent, or after it
+            status, said = installed.run("create", founder, waiting, member, "--wait", "0")
+            assert status == 1 and member + " belongs to a cluster" in said, said
+            assert not listens(port)
+
+
 def a_secret_goes_to_new_nodes_and_stays_with_members() -> None:
     hosts = ["127.0.0.1:%d" % port for port in free_ports(3)]
     with Installed(None) as installed:
@@ -292,6 +308,7 @@ TESTS = [a_wait_for_a_copy_ends_at_ctrl_c,
          members_are_changed_while_the_default_user_is_off,
          a_member_is_found_at_its_tls_port,
          members_are_found_at_any_loopback_address,
+         a_member_in_protected_mode_is_told_from_a_node_that_waits,
          a_secret_goes_to_new_nodes_and_stays_with_members,
          a_founder_that_lost_its_disk_creates_no_second_cluster,
          a_cluster_is_made_by_one_command, a_cluster_is_made_by_an_ordinary_user,
