@@ -8,6 +8,7 @@
 #include "admin/info_fields.h"
 #include "runtime/log_writer.h"
 #include "server/node.h"
+#include "server/replicas.h"
 #include "server/server.h"
 
 const char *info_role(const struct server *s)
@@ -60,6 +61,7 @@ static void info_peers(struct server *s, struct buf *to)
         if (member->build.level > 0)
             buf_printf(to, ",version=%s,feature_level_max=%u", member->build.version,
                        member->build.level);
+        buf_printf(to, ",client_port=%u", member_client_port(s, member));
         const uint64_t last_ms = status->last_contact_ms[i];
         if (last_ms == UINT64_MAX)
             buf_append_string(to, ",last_contact_ms=never\r\n");

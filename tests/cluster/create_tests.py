@@ -20,6 +20,7 @@ class Installed:
 
     def __init__(self, user: Optional[str]) -> None:
         self.user = user
+        self.path = os.environ["PATH"]
         self.home = tempfile.mkdtemp(prefix="avow-create-")
         self.bin = os.path.join(self.home, "bin")
         self.nodes = os.path.join(self.home, "nodes")
@@ -47,7 +48,7 @@ class Installed:
         command = [os.path.join(self.bin, "avow-cluster"), "--dir", directory or self.nodes, "--wait", "60", *words]
         if self.user:
             command = ["setpriv", "--reuid", self.user, "--regid", "nogroup", "--clear-groups", *command]
-        env = {"PATH": os.environ["PATH"], "HOME": self.home, **({"REDISCLI_AUTH": password} if password else {})}
+        env = {"PATH": self.path, "HOME": self.home, **({"REDISCLI_AUTH": password} if password else {})}
         done = subprocess.run(command, input=given, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               timeout=120, cwd=self.home, env=env)
         return done.returncode, done.stdout
@@ -254,6 +255,36 @@ def a_member_is_found_at_its_tls_port() -> None:
                 server.kill()
 
 
+def members_with_two_ports_are_asked_over_tls() -> None:
+    if shutil.which("redis-cli") is None:
+        raise Skipped("no redis-cli")
+    tls_ports = free_ports(2)
+    with Cluster(2, namespaces=False) as cluster, Installed(None) as installed:
+        options = make_certificates(os.path.join(installed.home, "tls"))
+        for node, port in zip(cluster.nodes, tls_ports):
+            node.options = [*options, "--tls-port", str(port), "--tls-auth-clients", "no"]
+        cluster.form()
+        words = ["--cacert", options[options.index("--tls-ca-cert-file") + 1], "--node", "127.0.0.1:%d" % tls_ports[0]]
+        # A redis-cli that notes where it is sent.
+        asked, cli = os.path.join(installed.home, "asked"), os.path.join(installed.home, "redis-cli")
+        with open(cli, "w") as f:
+            f.write('#!/bin/sh\necho "$*" >>%s\nexec %s "$@"\n' % (asked, shutil.which("redis-cli")))
+        os.chmod(cli, 0o755)
+        installed.path = installed.home + ":" + installed.path
+
+        def probes_the_tls_port() -> bool:
+            cluster.wait_writable()
+            if cluster.nodes[0].info("raft")["raft_role"] != "leader":  # a leader is not probed
+                cluster.nodes[0].call("RAFT", "TRANSFER", 1)
+            said = installed.must("status", *words)
+            with open(asked) as f:
+                return "follower" in said and "-p %d " % tls_ports[1] in f.read()
+
+        wait_for("the follower is not asked at its TLS port", probes_the_tls_port, 20)
+        installed.must("add", "127.0.0.1:%d" % cluster.nodes[1].port, *words)  # it runs, and is not started again
+        assert ",client_port=%d," % cluster.nodes[1].port in cluster.nodes[0].info("raft")["raft_peer_2"]
+
+
 def close_default_user(port: int) -> None:
     client = Client(("127.0.0.1", port))
     client.call("ACL", "SETUSER", "admin", "on", ">a password", "~*", "&*", "+@all")
@@ -306,7 +337,7 @@ def a_wait_for_a_copy_ends_at_ctrl_c() -> None:
 
 TESTS = [a_wait_for_a_copy_ends_at_ctrl_c,
          members_are_changed_while_the_default_user_is_off,
-         a_member_is_found_at_its_tls_port,
+         a_member_is_found_at_its_tls_port, members_with_two_ports_are_asked_over_tls,
          members_are_found_at_any_loopback_address,
          a_member_in_protected_mode_is_told_from_a_node_that_waits,
          a_secret_goes_to_new_nodes_and_stays_with_members,
