@@ -1,0 +1,88 @@
+"""container_tests.py -- the image's entry point, contrib/avow-container, with real servers and without an engine."""
+import os
+import shutil
+import subprocess
+import tempfile
+
+from avow import SERVER, Client, ReplyError, Skipped, free_ports
+from snapshot_tests import wait_for
+
+SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../contrib/avow-container")
+
+
+class Containers:
+    """Node n has the name 127.0.0.n, and a folder for its volume; 1 is the founder."""
+
+    def __init__(self) -> None:
+        if shutil.which("redis-cli") is None:
+            raise Skipped("no redis-cli")
+        self.home = tempfile.mkdtemp(prefix="avow-container-")
+        self.port, self.http_port = free_ports(2)
+        self.count = 1
+        self.path = os.path.dirname(os.path.abspath(SERVER)) + ":" + os.environ["PATH"]
+        self.processes: list[subprocess.Popen[bytes]] = []
+
+    def __enter__(self) -> "Containers":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for process in self.processes:
+            process.kill()
+            process.wait()
+        shutil.rmtree(self.home, ignore_errors=True)
+
+    def volume(self, number: int) -> str:
+        return "%s/data-%d" % (self.home, number)
+
+    def start(self, number: int, *words: str, **settings: str) -> "subprocess.Popen[bytes]":
+        with open(SCRIPT) as f:
+            script = f.read()
+        for line, value in (("port=6379", self.port), ("http_port=8080", self.http_port), ("data=/data", self.volume(number))):
+            assert "\n%s\n" % line in script
+            script = script.replace("\n%s\n" % line, "\n%s=%s\n" % (line.split("=")[0], value))
+        env = {"PATH": self.path, "AVOW_NAME": "127.0.0.%d" % number, "AVOW_SECRET_FILE": self.home + "/secret",
+               "AVOW_NODES": " ".join("127.0.0.%d" % (n + 1) for n in range(self.count)), **settings}
+        with open("%s/%s.out" % (self.home, words[0]), "ab") as output:
+            self.processes.append(subprocess.Popen(["bash", "-c", script, "avow-container", *words], env=env,
+                                                   stdin=subprocess.DEVNULL, stdout=output, stderr=output))
+        return self.processes[-1]
+
+    def serve(self, number: int, *options: str) -> "subprocess.Popen[bytes]":
+        os.makedirs(self.volume(number), exist_ok=True)
+        return self.start(number, "serve", "--bind", "127.0.0.%d" % number, *options)
+
+    def wait_said(self, action: str, text: str) -> None:
+        def is_said() -> bool:
+            with open("%s/%s.out" % (self.home, action)) as f:
+                return text in f.read()
+        wait_for("%s does not say: %s" % (action, text), is_said, 30)
+
+    def wait_answer(self, number: int, text: str, *words: str) -> None:
+        def is_answered() -> bool:
+            try:
+                client = Client(("127.0.0.%d" % number, self.port), 10)
+                try:
+                    return text in str(client.call(*words))
+                finally:
+                    client.close()
+            except (OSError, ReplyError) as e:
+                return text in str(e)
+        wait_for("node %d does not answer %s to %s" % (number, text, words), is_answered, 30)
+
+
+def a_cluster_with_users_is_made_larger_by_join() -> None:
+    with Containers() as containers:
+        containers.serve(1)
+        containers.wait_answer(1, "OK", "ACL", "SETUSER", "admin", "on", ">a password", "~*", "&*", "+@all")
+        containers.wait_answer(1, "NOAUTH", "ACL", "SETUSER", "default", "off")
+        containers.count = 2
+        containers.serve(2)
+        join = containers.start(1, "join")
+        containers.wait_said("join", "NOAUTH")
+        join.terminate()
+        assert join.wait(30) == 1  # as process 1 it gets the signal only if it has a trap
+        assert containers.start(1, "join", AVOW_USER="admin", REDISCLI_AUTH="a password").wait(60) == 0
+        containers.wait_answer(2, "NOAUTH", "GET", "k")
+
+
+TESTS = [a_cluster_with_users_is_made_larger_by_join]
