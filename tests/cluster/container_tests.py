@@ -1,6 +1,7 @@
 """container_tests.py -- the image's entry point, contrib/avow-container, with real servers and without an engine."""
 import os
 import shutil
+import socket
 import subprocess
 import tempfile
 
@@ -19,7 +20,6 @@ class Containers:
         self.home = tempfile.mkdtemp(prefix="avow-container-")
         self.port, self.http_port = free_ports(2)
         self.count = 1
-        self.path = os.path.dirname(os.path.abspath(SERVER)) + ":" + os.environ["PATH"]
         self.processes: list[subprocess.Popen[bytes]] = []
 
     def __enter__(self) -> "Containers":
@@ -40,7 +40,8 @@ class Containers:
         for line, value in (("port=6379", self.port), ("http_port=8080", self.http_port), ("data=/data", self.volume(number))):
             assert "\n%s\n" % line in script
             script = script.replace("\n%s\n" % line, "\n%s=%s\n" % (line.split("=")[0], value))
-        env = {"PATH": self.path, "AVOW_NAME": "127.0.0.%d" % number, "AVOW_SECRET_FILE": self.home + "/secret",
+        env = {"PATH": os.path.dirname(os.path.abspath(SERVER)) + ":" + os.environ["PATH"],
+               "AVOW_NAME": "127.0.0.%d" % number, "AVOW_SECRET_FILE": self.home + "/secret",
                "AVOW_NODES": " ".join("127.0.0.%d" % (n + 1) for n in range(self.count)), **settings}
         with open("%s/%s.out" % (self.home, words[0]), "ab") as output:
             self.processes.append(subprocess.Popen(["bash", "-c", script, "avow-container", *words], env=env,
@@ -85,4 +86,28 @@ def a_cluster_with_users_is_made_larger_by_join() -> None:
         containers.wait_answer(2, "NOAUTH", "GET", "k")
 
 
-TESTS = [a_cluster_with_users_is_made_larger_by_join]
+def join_takes_no_removed_node_for_a_member() -> None:
+    """Kubernetes keeps the volume of a pod that was scaled away, and gives it to the next of that name."""
+    with Containers() as containers:
+        containers.count = 2
+        containers.serve(1)
+        second = containers.serve(2)
+        assert containers.start(1, "join").wait(60) == 0
+        containers.wait_answer(1, "raft_voters:2", "RAFT", "STATUS")
+        containers.wait_answer(1, "OK", "RAFT", "REMOVE", "2")
+        second.terminate()
+        second.wait(30)
+        second = containers.serve(2)
+        containers.wait_answer(2, "raft_role:removed", "RAFT", "STATUS")
+        join = containers.start(1, "join")
+        containers.wait_said("join", "was removed")
+        second.terminate()
+        second.wait(30)
+        shutil.rmtree(containers.volume(2))
+        containers.serve(2)
+        assert join.wait(60) == 0
+        containers.wait_answer(1, "raft_voters:2", "RAFT", "STATUS")
+
+
+TESTS = [a_cluster_with_users_is_made_larger_by_join,
+         join_takes_no_removed_node_for_a_member]
