@@ -109,5 +109,18 @@ def join_takes_no_removed_node_for_a_member() -> None:
         containers.wait_answer(1, "raft_voters:2", "RAFT", "STATUS")
 
 
+def a_founder_whose_first_start_failed_founds_at_the_next() -> None:
+    with Containers() as containers:
+        os.makedirs(containers.volume(1))
+        obstacle = containers.volume(1) + "/state"
+        open(obstacle, "w").close()  # as a full disk: the log is made, the state is not
+        assert containers.serve(1).wait(30) == 1
+        assert os.path.exists(containers.volume(1) + "/log.mark")
+        os.remove(obstacle)
+        containers.serve(1)
+        containers.wait_answer(1, "OK", "SET", "k", "v")
+
+
 TESTS = [a_cluster_with_users_is_made_larger_by_join,
-         join_takes_no_removed_node_for_a_member]
+         join_takes_no_removed_node_for_a_member,
+         a_founder_whose_first_start_failed_founds_at_the_next]

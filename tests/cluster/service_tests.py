@@ -110,7 +110,7 @@ def a_fresh_volume_founds_a_cluster() -> None:
         assert "--cluster-init yes" in started()
         open(os.path.join(data, "dump.rdb"), "w").close()
         assert "--cluster-init yes" in started()
-        os.mkdir(os.path.join(data, "log"))
+        open(os.path.join(data, "apply.mark"), "w").close()
         assert "--cluster-init" not in started()
 
 
