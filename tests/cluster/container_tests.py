@@ -121,6 +121,21 @@ def a_founder_whose_first_start_failed_founds_at_the_next() -> None:
         containers.wait_answer(1, "OK", "SET", "k", "v")
 
 
+def a_server_that_does_not_listen_yet_is_healthy() -> None:
+    """It opens its HTTP port when it has read its whole log."""
+    with Containers() as containers:
+        assert containers.start(1, "healthy").wait(30) == 0
+        assert containers.start(1, "ready").wait(30) == 1
+        with socket.create_server(("127.0.0.1", containers.http_port)) as listener:
+            listener.settimeout(30)
+            for status, want in ((b"200", 0), (b"503", 1)):
+                probe = containers.start(1, "healthy")
+                with listener.accept()[0] as connection:
+                    connection.sendall(b"HTTP/1.0 %s so it is\r\n\r\n" % status)
+                    assert probe.wait(30) == want
+
+
 TESTS = [a_cluster_with_users_is_made_larger_by_join,
          join_takes_no_removed_node_for_a_member,
-         a_founder_whose_first_start_failed_founds_at_the_next]
+         a_founder_whose_first_start_failed_founds_at_the_next,
+         a_server_that_does_not_listen_yet_is_healthy]
