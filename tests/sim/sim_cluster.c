@@ -67,15 +67,26 @@ static void log_sink(void *context, enum log_level level, const char *line)
         sim_trace(s, "node %u: %s", s->running->position + 1, line);
 }
 
-/* Asks node 1 to add the next node; the answer asks for the one after it. */
+/* NULL: none leads. One whose clock differs from the others' hands over while they join. */
+static struct sim_node *joined_leader(struct sim *s)
+{
+    for (uint32_t i = 0; i < s->joined; i++) {
+        struct shard_status at = {0};
+        if (s->nodes[i].shard != NULL)
+            shard_status(s->nodes[i].shard, &at);
+        if (at.role == RAFT_LEADER)
+            return &s->nodes[i];
+    }
+    return NULL;
+}
+
+/* Asks the leader to add the next node; the answer asks for the one after it. */
 static void join(struct sim *s, struct sim_event *event)
 {
     if (s->joined == s->options.node_count)
         return;
-    struct sim_node *first = &s->nodes[0];
-    struct shard_status at = {0};
-    shard_status(first->shard, &at);
-    if (at.role != RAFT_LEADER) {
+    struct sim_node *leader = joined_leader(s);
+    if (leader == NULL) {
         sim_at(s, event, 10000);
         return;
     }
@@ -83,12 +94,12 @@ static void join(struct sim *s, struct sim_event *event)
     admin->op = ADMIN_ADD;
     strcpy(admin->host, "sim");
     admin->port = (uint16_t)(s->joined + 1);
-    if (!shard_admin(first->shard, admin)) {
+    if (!shard_admin(leader->shard, admin)) {
         free(admin);
         sim_at(s, event, 10000);
         return;
     }
-    sim_node_wake(s, first);
+    sim_node_wake(s, leader);
 }
 
 bool sim_run_until(struct sim *s, uint64_t end_us)

@@ -68,11 +68,16 @@ void sim_node_panicked(struct sim *s, struct sim_node *n)
 
 /* --- clock ------------------------------------------------------------------------------------ */
 
+/* A machine that has run for long: no pause that counts from time 0 holds a node that starts. A few
+ * seconds later the milliseconds pass 32 bits. */
+#define LONG_UP_US ((((uint64_t)1 << 32) - 3000) * 1000)
+
 static uint64_t node_boot_us(void *node)
 {
     const struct sim_node *n = node;
     const int64_t drift = (int64_t)(n->sim->now_us / 1000) * n->drift_ppm / 1000;
-    return (uint64_t)((int64_t)n->sim->now_us + drift + 1000000);
+    const uint64_t up_us = n->sim->options.seed % 19 < 10 ? LONG_UP_US : 1000000;
+    return (uint64_t)((int64_t)n->sim->now_us + drift) + up_us;
 }
 
 static uint64_t node_wall_ms(void *node)
