@@ -113,13 +113,13 @@ static bool is_numbered(const char *name, const char *suffix)
 }
 
 /* RocksDB makes a new, empty database where the file CURRENT is not, even over the files of an old
- * one. Here that is damage. */
+ * one. Here that is damage. It also takes a look that was denied for a no: so it may create only
+ * where this one found nothing. */
 static enum status look_for_database(struct disk *d, const struct kv_options *options,
-                                     struct error *e)
+                                     bool *has_current, struct error *e)
 {
-    bool has_current;
-    enum status status = disk_exists(d, options->path, "CURRENT", &has_current, e);
-    if (status != STATUS_OK || has_current)
+    enum status status = disk_exists(d, options->path, "CURRENT", has_current, e);
+    if (status != STATUS_OK || *has_current)
         return status;
     if (!options->create_if_missing)
         return fail(e, STATUS_NOT_FOUND, "%.200s: there is no database", options->path);
@@ -236,7 +236,8 @@ static enum status open_database(struct kv_rocks *k, struct error *e)
 enum status kv_rocks_open(struct disk *d, const struct kv_options *options, struct kv **kv,
                           struct error *e)
 {
-    enum status status = look_for_database(d, options, e);
+    bool is_there;
+    enum status status = look_for_database(d, options, &is_there, e);
     if (status != STATUS_OK)
         return status;
     struct kv_rocks *k = xcalloc(1, sizeof(*k));
@@ -252,6 +253,7 @@ enum status kv_rocks_open(struct disk *d, const struct kv_options *options, stru
     const char *damage_dir = k->wal || k->read_only ? options->original : options->path;
     snprintf(k->damage_dir, sizeof(k->damage_dir), "%s", damage_dir == NULL ? "" : damage_dir);
     make_options(k, options);
+    rocksdb_options_set_create_if_missing(k->options, !is_there);
     status = look_for_damage(k, e);
     if (status == STATUS_OK && !k->wal && !k->read_only)
         status = open_trash(d, k, e);

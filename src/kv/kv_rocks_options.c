@@ -148,7 +148,6 @@ rocksdb_options_t *rocks_options(const struct kv_options *options, rocksdb_cache
                                                                      : BLOCK_CACHE_BYTES);
     set_common_options(o);
     rocksdb_options_set_max_open_files(o, open_files(options));
-    rocksdb_options_set_create_if_missing(o, options->create_if_missing);
     if (options->wal)
         set_log_options(o, options);
     else

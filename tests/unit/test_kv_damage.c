@@ -31,6 +31,7 @@ static struct {
     _Atomic int sync_error;  /* the same, of all syncs behind the good ones */
     _Atomic int good_syncs;
     _Atomic bool keeps_names; /* unlink() fails */
+    const char *_Atomic denied; /* the end of a name at which access() fails once */
     uint64_t free_bytes; /* 0: as much as there is */
 } bad;
 
@@ -106,6 +107,21 @@ int unlink(const char *path)
         return -1;
     }
     return unlinkat(AT_FDCWD, path, 0);
+}
+
+static bool look_fails(const char *path, const char *_Atomic *name, int number)
+{
+    const char *const end = *name;
+    if (end == NULL || !string_has_suffix(path, end))
+        return false;
+    *name = NULL;
+    errno = number;
+    return true;
+}
+
+int access(const char *path, int mode)
+{
+    return look_fails(path, &bad.denied, EACCES) ? -1 : faccessat(AT_FDCWD, path, mode, 0);
 }
 
 int statvfs(const char *path, struct statvfs *info)
@@ -533,6 +549,34 @@ static void a_log_ends_where_it_ended_or_is_refused(void **state)
     place_close(&place);
 }
 
+/* RocksDB takes EACCES for "there is no such file". */
+static void a_log_whose_current_is_denied_once_is_not_made_anew(void **state)
+{
+    (void)state;
+    struct place place;
+    struct log_store *store;
+    struct log_recovered found;
+    struct error e;
+    const struct log_entry entry = {1, 1, BYTES("acknowledged")};
+    const struct log_write write = {.first = 1, .entries = &entry, .entry_count = 1};
+    place_open(&place, PLACE_REAL, 1);
+    for (int life = 0; life < 2; life++) { /* the second one moves the entry to a table */
+        MUST(open_log(&place, false, &store, &found, error));
+        if (life == 0)
+            MUST(log_store_write(store, &write, 1, error));
+        log_recovered_clear(&found);
+        log_store_close(store);
+    }
+    bad.denied = "/CURRENT";
+    const enum status status = open_log(&place, false, &store, &found, &e);
+    MUST(open_log(&place, false, &store, &found, error));
+    assert_int_equal(status, STATUS_IO);
+    assert_int_equal(found.last_index, 1);
+    log_recovered_clear(&found);
+    log_store_close(store);
+    place_close(&place);
+}
+
 /* The archive tries again each second, under another name. */
 static void a_file_that_cannot_be_replaced_leaves_no_other(void **state)
 {
@@ -562,6 +606,7 @@ int main(void)
         cmocka_unit_test(a_disk_without_room_for_its_opening_is_said_so),
         cmocka_unit_test(a_log_ends_where_it_ended_or_is_refused),
         cmocka_unit_test(a_log_is_right_or_refused_whatever_read_fails),
+        cmocka_unit_test(a_log_whose_current_is_denied_once_is_not_made_anew),
         cmocka_unit_test(a_file_that_cannot_be_replaced_leaves_no_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
