@@ -27,12 +27,19 @@
 
 static const struct kv_ops rocks_ops;
 
+/* RocksDB also calls it corruption where it could not ask for the size of a table. */
+static bool tells_damage(const char *text)
+{
+    return strncmp(text, "Corruption", 10) == 0 &&
+           (strstr(text, "Can't access") == NULL || strstr(text, "No such file") != NULL);
+}
+
 enum status rocks_failed(const char *path, char *text, struct error *e)
 {
     if (text == NULL)
         return STATUS_OK;
     enum status status = STATUS_IO;
-    if (strncmp(text, "Corruption", 10) == 0)
+    if (tells_damage(text))
         status = STATUS_CORRUPT;
     else if (strstr(text, "No space left") != NULL || strstr(text, "NoSpace") != NULL ||
              strstr(text, "quota exceeded") != NULL)

@@ -32,6 +32,7 @@ static struct {
     _Atomic int good_syncs;
     _Atomic bool keeps_names; /* unlink() fails */
     const char *_Atomic denied; /* the end of a name at which access() fails once */
+    const char *_Atomic unseen; /* the same for stat() */
     uint64_t free_bytes; /* 0: as much as there is */
 } bad;
 
@@ -122,6 +123,11 @@ static bool look_fails(const char *path, const char *_Atomic *name, int number)
 int access(const char *path, int mode)
 {
     return look_fails(path, &bad.denied, EACCES) ? -1 : faccessat(AT_FDCWD, path, mode, 0);
+}
+
+int stat(const char *path, struct stat *info)
+{
+    return look_fails(path, &bad.unseen, EIO) ? -1 : fstatat(AT_FDCWD, path, info, 0);
 }
 
 int statvfs(const char *path, struct statvfs *info)
@@ -437,6 +443,25 @@ static void a_disk_without_room_for_its_opening_is_said_so(void **state)
     place_close(&place);
 }
 
+/* A damaged state is dropped. */
+static void a_table_whose_size_cannot_be_asked_is_no_damage(void **state)
+{
+    (void)state;
+    struct place place;
+    struct error e;
+    make_state(&place);
+    bad.unseen = ".sst";
+    struct kv *kv = open_state(&place, false, &e);
+    bad.unseen = NULL;
+    if (kv == NULL) { /* a RocksDB that takes the sizes from the directory's list opens it */
+        assert_int_equal(e.status, STATUS_IO);
+        kv = open_state(&place, false, &e);
+    }
+    assert_non_null(kv);
+    kv_close(kv);
+    place_close(&place);
+}
+
 /* ---- a log of several files ---- */
 
 #define LOG_ENTRIES 8
@@ -604,6 +629,7 @@ int main(void)
         cmocka_unit_test(an_exceeded_quota_is_a_full_disk),
         cmocka_unit_test(a_compaction_that_meets_a_full_disk_does_not_end_the_process),
         cmocka_unit_test(a_disk_without_room_for_its_opening_is_said_so),
+        cmocka_unit_test(a_table_whose_size_cannot_be_asked_is_no_damage),
         cmocka_unit_test(a_log_ends_where_it_ended_or_is_refused),
         cmocka_unit_test(a_log_is_right_or_refused_whatever_read_fails),
         cmocka_unit_test(a_log_whose_current_is_denied_once_is_not_made_anew),
