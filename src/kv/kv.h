@@ -114,7 +114,7 @@ enum status kv_drop_range(struct kv *kv, struct kv_range range, uint64_t room, b
                           struct error *e) MUST_CHECK;
 
 /* All ranges (deleted first), then all rows, as one atomic and durable step. State DB only. Rows
- * come from next() by strictly rising key, borrowed until it is called again. */
+ * come from next() by strictly rising key, borrowed until it is called again. No key is empty. */
 struct kv_row {
     struct bytes key, value;
     bool deleted; /* a tombstone: value is unused */

@@ -2,7 +2,7 @@
  *
  * A database with WAL (log DB) is written by synced batches; its rows come and go in order and die
  * young, so nothing is compacted by itself: kv_drop_range() does it, when there is something to
- * gain. One without WAL (state DB) is written by ingested files only; its memtable stays empty, so
+ * gain. One without WAL (state DB) is written by ingested files only; its memtable holds no row, so
  * there is nothing that could be flushed halfway (D8, D9). */
 
 #ifdef HAVE_CONFIG_H
@@ -23,6 +23,7 @@
 #define TRASH_DIR ROCKS_INGEST_DIR "/trash" /* there every release sweeps it */
 #define WAIT_FOR_ROOM_NS 100000000
 #define OPEN_BYTES ((uint64_t)1 << 20)
+#define NEVER_FLUSH UINT64_MAX /* bytes of WAL from which a checkpoint flushes the memtable */
 #define BLOCK_CACHE_TIER 1 /* rocksdb ReadTier: no file is read */
 
 static const struct kv_ops rocks_ops;
@@ -554,7 +555,7 @@ static enum status rocks_checkpoint(struct kv *kv, const char *path, struct erro
     char *text = NULL;
     rocksdb_checkpoint_t *checkpoint = rocksdb_checkpoint_object_create(k->db, &text);
     if (text == NULL) {
-        rocksdb_checkpoint_create(checkpoint, path, 0, &text);
+        rocksdb_checkpoint_create(checkpoint, path, k->wal ? 0 : NEVER_FLUSH, &text);
         rocksdb_checkpoint_object_destroy(checkpoint);
     }
     return rocks_failed(path, text, e);

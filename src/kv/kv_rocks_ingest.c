@@ -91,8 +91,9 @@ static enum status write_ranges(struct kv_rocks *k, const struct kv_ingest *inge
     rocksdb_sstfilewriter_t *file = file_begin(k, path, &text);
     for (size_t i = 0; text == NULL && i < ingest->range_count; i++) {
         const struct kv_range *range = &ingest->ranges[i];
-        if (bytes_compare(range->from, range->to) < 0)
-            rocksdb_sstfilewriter_delete_range(file, rocks_chars(range->from), range->from.size,
+        const struct bytes from = range->from.size > 0 ? range->from : BYTES("\0"); /* the guard */
+        if (bytes_compare(from, range->to) < 0)
+            rocksdb_sstfilewriter_delete_range(file, rocks_chars(from), from.size,
                                                rocks_chars(range->to), range->to.size, &text);
     }
     return file_end(k, file, text, e);
@@ -168,13 +169,38 @@ static bool is_failed_sync(const char *text)
            (strstr(text, "While fsync") != NULL || strstr(text, "While fdatasync") != NULL);
 }
 
+/* RocksDB 7 reads the first key of a file that it ingests without looking for an error. After one
+ * it notes the empty key as both ends of the file, succeeds, and never finds its rows. So a
+ * tombstone of that key is kept in memory: a file that overlaps rows in memory is refused.
+ *
+ * A write would wait while compactions are far behind; then the next flush tries again. */
+static enum status guard_empty_key(struct kv_rocks *k, struct error *e)
+{
+    if (rocks_property(k, "rocksdb.num-entries-active-mem-table") > 0)
+        return STATUS_OK;
+    char *text = NULL;
+    rocksdb_writeoptions_t *options = rocksdb_writeoptions_create();
+    rocksdb_writeoptions_disable_WAL(options, 1);
+    rocksdb_writeoptions_set_no_slowdown(options, 1);
+    rocksdb_delete(k->db, options, "", 0, &text);
+    rocksdb_writeoptions_destroy(options);
+    if (text == NULL || strstr(text, "Write stall") == NULL)
+        return rocks_failed(k->path, text, e);
+    rocksdb_free(text);
+    return STATUS_OK;
+}
+
 static enum status take_in(struct kv_rocks *k, const char *const *files, size_t count,
                            bool *is_in_doubt, struct error *e)
 {
+    const bool is_first = rocksdb_get_latest_sequence_number(k->db) == 0;
+    const enum status status = guard_empty_key(k, e);
+    if (status != STATUS_OK)
+        return status;
     rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
     rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
+    rocksdb_ingestexternalfileoptions_set_allow_blocking_flush(options, 0);
     char *text = NULL;
-    const bool is_first = rocksdb_get_latest_sequence_number(k->db) == 0;
     /* Beside a snapshot each file gets a new number. */
     const rocksdb_snapshot_t *empty = is_first ? rocksdb_create_snapshot(k->db) : NULL;
     rocks_starts_change_begin(&k->starts);
@@ -183,6 +209,10 @@ static enum status take_in(struct kv_rocks *k, const char *const *files, size_t 
     if (is_first)
         rocksdb_release_snapshot(k->db, empty);
     rocksdb_ingestexternalfileoptions_destroy(options);
+    if (text != NULL && strstr(text, "requires flush") != NULL) {
+        rocksdb_free(text);
+        return fail(e, STATUS_IO, "%.200s: a file that was just written cannot be read", k->path);
+    }
     *is_in_doubt = is_failed_sync(text);
     if (!*is_in_doubt)
         return rocks_read_failed(k, text, e); /* what was there before may be what is damaged */
@@ -227,20 +257,13 @@ bool rocks_open_with_last_ingest(struct kv_rocks *k, uint64_t missing)
     return false;
 }
 
-/* It deletes a key that no row has. That stays in memory, so a full disk is no matter. */
+/* The guard takes a number. It stays in memory, so a full disk is no matter. */
 enum status rocks_leave_number_zero(struct kv_rocks *k, struct error *e)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(k->db);
     const bool has_files = rocksdb_livefiles_count(files) > 0;
     rocksdb_livefiles_destroy(files);
-    if (!has_files || rocksdb_get_latest_sequence_number(k->db) != 0)
-        return STATUS_OK;
-    char *text = NULL;
-    rocksdb_writeoptions_t *options = rocksdb_writeoptions_create();
-    rocksdb_writeoptions_disable_WAL(options, 1);
-    rocksdb_delete(k->db, options, "\0", 1, &text);
-    rocksdb_writeoptions_destroy(options);
-    return rocks_failed(k->path, text, e);
+    return has_files ? guard_empty_key(k, e) : STATUS_OK;
 }
 
 enum status rocks_ingest(struct kv *kv, const struct kv_ingest *ingest, struct error *e)

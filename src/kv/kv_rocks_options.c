@@ -93,13 +93,12 @@ size_t rocks_compactions_max(void)
     return MIN(MAX(thread_processors() / 2, 1), COMPACTIONS_MAX);
 }
 
-/* RocksDB would allocate as much for a compaction's file as all its input has, up to 70 MiB, though
- * most of that may be dead rows. The C interface has no function for this option. */
-static void forbid_preallocation(rocksdb_options_t *o)
+/* For options that have no function in the C interface. */
+static void set_by_name(rocksdb_options_t *o, const char *setting)
 {
     char *text = NULL;
     rocksdb_options_t *before = rocksdb_options_create_copy(o);
-    rocksdb_get_options_from_string(before, "allow_fallocate=false", o, &text);
+    rocksdb_get_options_from_string(before, setting, o, &text);
     rocksdb_options_destroy(before);
     if (text != NULL)
         panic("RocksDB refuses an option: %s", text);
@@ -107,7 +106,10 @@ static void forbid_preallocation(rocksdb_options_t *o)
 
 static void set_state_options(rocksdb_options_t *o)
 {
-    forbid_preallocation(o);
+    /* RocksDB would allocate as much for a compaction's file as all its input has, up to 70 MiB,
+     * though most of that may be dead rows. */
+    set_by_name(o, "allow_fallocate=false");
+    set_by_name(o, "avoid_flush_during_shutdown=true"); /* only a guard is in the memtable */
     rocksdb_options_set_max_background_compactions(o, (int)rocks_compactions_max());
     /* A file overlaps at most so much of the next level: a nearly full disk has room for that. */
     rocksdb_options_set_max_compaction_bytes(o, KV_ONE_LEVEL_BYTES);

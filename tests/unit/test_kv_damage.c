@@ -358,6 +358,62 @@ static void a_flush_whose_sync_fails_leaves_the_state_before_or_after_it(void **
     }
 }
 
+/* Whether the flush came to that read. */
+static bool flush_with_fault(enum fault fault, unsigned at, size_t range_count)
+{
+    struct place place;
+    struct error e;
+    struct buf value = {0};
+    struct some_rows rows = {10, 15, 1, "", ""};
+    const struct kv_range gone = {BYTES("row 000001"), BYTES("row 000003")};
+    const struct kv_ingest ingest = {next_row, &rows, &gone, range_count};
+    place_open(&place, PLACE_REAL, 1);
+    struct kv *kv = open_state(&place, false, &e);
+    take_in(kv, (struct some_rows){0, 4, 1, "", ""}, NULL);
+    disk_fault(fault, at);
+    const bool is_flushed = kv_ingest(kv, &ingest, &e) == STATUS_OK;
+    const bool is_met = bad.reads >= at;
+    disk_fault(FAULT_NONE, 0);
+    kv_close(kv);
+    forget_damage(&place);
+    kv = open_state(&place, true, &e);
+    assert_non_null(kv);
+    assert_int_equal(kv_get(kv, BYTES("row 000012"), &value, &e) == STATUS_OK, is_flushed);
+    assert_int_equal(count_rows(kv), is_flushed ? 9 - 2 * range_count : 4);
+    buf_clear(&value);
+    kv_close(kv);
+    place_close(&place);
+    return is_met;
+}
+
+static void a_flush_whose_read_fails_is_whole_or_refused(void **state)
+{
+    (void)state;
+    for (size_t range_count = 0; range_count <= 1; range_count++)
+        for (unsigned at = 1; flush_with_fault(FAULT_ONCE, at, range_count);)
+            at++;
+}
+
+/* RocksDB stalls writes, that of the guard too, from 36 files in level 0 on. */
+static void a_state_whose_compactions_are_far_behind_opens_and_is_flushed(void **state)
+{
+    (void)state;
+    struct place place;
+    struct error e;
+    place_open(&place, PLACE_REAL, 1);
+    struct kv *kv = open_state(&place, false, &e);
+    MUST(kv_hold_compactions(kv, true, error));
+    for (unsigned i = 0; i < 44; i++)
+        take_in(kv, (struct some_rows){0, 2, 1, "", ""}, NULL);
+    kv_close(kv);
+    kv = open_state(&place, false, &e);
+    assert_non_null(kv);
+    take_in(kv, (struct some_rows){0, 3, 1, "", ""}, NULL);
+    assert_int_equal(count_rows(kv), 3);
+    kv_close(kv);
+    place_close(&place);
+}
+
 static void a_flush_does_not_write_into_the_file_of_the_one_before(void **state)
 {
     (void)state;
@@ -625,6 +681,8 @@ int main(void)
         cmocka_unit_test(a_block_that_cannot_be_read_hides_no_row),
         cmocka_unit_test(a_bit_that_changed_hides_no_row),
         cmocka_unit_test(a_flush_whose_sync_fails_leaves_the_state_before_or_after_it),
+        cmocka_unit_test(a_flush_whose_read_fails_is_whole_or_refused),
+        cmocka_unit_test(a_state_whose_compactions_are_far_behind_opens_and_is_flushed),
         cmocka_unit_test(a_flush_does_not_write_into_the_file_of_the_one_before),
         cmocka_unit_test(an_exceeded_quota_is_a_full_disk),
         cmocka_unit_test(a_compaction_that_meets_a_full_disk_does_not_end_the_process),

@@ -180,6 +180,11 @@ static void a_compaction_beside_a_snapshot_keeps_the_rows_of_the_first_flush(voi
             MUST(kv_open(place.disk, &options, &kv, error));
         } else {
             ingest(kv, rows);
+            struct kv *files; /* an earlier build may get them in a snapshot */
+            const struct kv_options look = {.path = place_path(&place, "db"), .read_only = true};
+            MUST(kv_open(place.disk, &look, &files, error));
+            assert_true(rocksdb_get_latest_sequence_number(rocks_of(files)->db) > 0);
+            kv_close(files);
         }
         struct kv *snapshot = kv_snapshot(kv);
         overwrite_both(kv, 0, 99);
