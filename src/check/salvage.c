@@ -4,8 +4,10 @@
  * Entries that the state has applied are not needed, but RocksDB opens no log that lacks a file and
  * reads a WAL only up to its first damage. As with recover, entries taken count as committed. */
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "check/check.h"
 #include "check/new_dir.h"
@@ -61,6 +63,16 @@ static enum status take_entries(struct salvage *s, struct error *e)
     return status;
 }
 
+/* What this process lacks says nothing of the log. RocksDB tells its errors as text only. */
+static enum status check_log_end(const struct salvage *s, struct error *e)
+{
+    static const int lacks[] = {EACCES, EMFILE, ENFILE, ENOMEM};
+    for (size_t i = 0; i < ARRAY_COUNT(lacks); i++)
+        if (strstr(s->log_end.text, strerror(lacks[i])) != NULL)
+            return fail(e, STATUS_IO, "the log may have more entries: %.400s", s->log_end.text);
+    return STATUS_OK;
+}
+
 /* Without the log the node's number is not known; in a new cluster that of any voter will do. */
 static uint64_t node_of(const struct salvage *s)
 {
@@ -89,6 +101,8 @@ static enum status salvage(struct salvage *s, const char *to, struct error *e)
         status = new_dir_begin_log(&s->to, node_of(s), hash_key, e);
     if (status == STATUS_OK)
         status = take_entries(s, e);
+    if (status == STATUS_OK)
+        status = check_log_end(s, e);
     return status == STATUS_OK ? new_dir_commit(&s->to, s->clock_ms, e) : status;
 }
 

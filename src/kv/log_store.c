@@ -452,7 +452,8 @@ static enum status open_files(struct log_store *store, const struct log_store_op
         return fail(e, status, "%s: there is no node's log here", options->dir);
     if (status != STATUS_OK)
         return fail(e, status, "%s", cause.text);
-    return disk_mark_open(options->disk, mark_path, &store->mark, e);
+    return options->unchecked ? STATUS_OK
+                              : disk_mark_open(options->disk, mark_path, &store->mark, e);
 }
 
 enum status log_store_open(const struct log_store_options *options, struct log_store **store,

@@ -31,7 +31,8 @@ struct log_store_options {
     uint32_t open_files;       /* as in kv_options */
     bool read_only;            /* looks, and changes nothing: no boot is counted; NOT_FOUND */
     /* With read_only, for a log that may be damaged: of struct log_recovered only identity, hard
-     * state and base are found, and log_store_read() gives entries as far as it can. */
+     * state and base are found, and log_store_read() gives entries as far as it can. log.mark
+     * is not opened, and there are no statistics. */
     bool unchecked;
     /* The boot number under which node proposed the entry; 0 = it did not. A log may hold entries
      * of lives that this directory never saw: a backup's, a copy's. NULL: nobody proposes. */

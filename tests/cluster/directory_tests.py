@@ -10,7 +10,7 @@ from avow import Cluster, Node, run
 from backup_tests import archived
 from damage_tests import OPTIONS, fill, read_all
 from digest_tests import wait_for
-from recover_tests import check
+from recover_tests import CHECK, check
 from shim import FAIL_ONCE, SYNC, BadDisk, flip
 
 
@@ -155,6 +155,40 @@ def salvage_keeps_the_writes_before_the_damage() -> None:
             assert node.call("RPUSH", "list", "more") == 31
 
 
+def salvage_keeps_a_log_whose_mark_cannot_be_read() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("SAVE")
+        node.call("SET", "in the log", "only")
+        node.kill()
+        Path(node.home, "log.mark").unlink()
+        Path(node.home, "log.mark").mkdir()
+        check(node, "salvage", node.home + "-new")
+        node.home += "-new"
+        restart(node)
+        assert node.call("GET", "in the log") == b"only"
+
+
+def salvage_without_enough_descriptors_gives_no_entry_up() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("SAVE")
+        for _ in range(12):  # each start makes a table of the log
+            node.call("INCR", "counter")
+            restart(node)
+        node.kill()
+        for limit in range(4, 200):
+            new = "%s-%d" % (node.home, limit)
+            command = ["sh", "-c", 'ulimit -n %d; exec "$@"' % limit, "-", CHECK, "salvage", node.home, new]
+            if subprocess.run(command, capture_output=True, timeout=60).returncode == 0:
+                break
+        node.home = new
+        restart(node)
+        assert node.call("GET", "counter") == b"12"
+
+
 def a_wal_that_is_deleted_in_use_costs_no_write() -> None:
     with Cluster(1, namespaces=False) as cluster:
         cluster.form()
@@ -268,6 +302,8 @@ TESTS = [
     a_state_without_its_log_is_refused_and_salvaged,
     salvage_passes_over_damage_in_applied_entries,
     salvage_keeps_the_writes_before_the_damage,
+    salvage_keeps_a_log_whose_mark_cannot_be_read,
+    salvage_without_enough_descriptors_gives_no_entry_up,
     a_wal_that_is_deleted_in_use_costs_no_write,
     a_log_that_is_deleted_in_use_stops_writes_and_is_salvaged_whole,
     recover_takes_a_state_that_is_ahead_of_its_log,
