@@ -35,13 +35,14 @@ static enum status make_part(struct new_dir *d, struct error *e)
     if (snprintf(d->part, sizeof(d->part), d->is_there ? "%s/restore.part" : "%s.part", d->dir) >=
         (int)sizeof(d->part))
         return fail(e, STATUS_INVALID, "the path %.100s is too long", d->dir);
-    if (disk_list(d->disk, d->part, &names, e) == STATUS_OK) {
-        buf_clear(&names);
+    status = disk_list(d->disk, d->part, &names, e);
+    buf_clear(&names);
+    if (status == STATUS_OK)
         return fail(e, STATUS_INVALID, "%.200s is left from before: remove it", d->part);
-    }
-    status = disk_make_dir(d->disk, d->part, e);
-    d->has_part = status == STATUS_OK;
-    return status;
+    if (status != STATUS_NOT_FOUND)
+        return status;
+    d->has_part = true; /* also if only the sync of its name fails */
+    return disk_make_dir(d->disk, d->part, e);
 }
 
 enum status new_dir_begin(struct new_dir *d, const char *dir, const struct log_reset *state,

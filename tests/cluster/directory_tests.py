@@ -189,6 +189,17 @@ def salvage_without_enough_descriptors_gives_no_entry_up() -> None:
         assert node.call("GET", "counter") == b"12"
 
 
+def what_cannot_be_listed_is_not_taken_for_a_new_part() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.kill()
+        other = Path(node.home + "-new.part")
+        other.write_text("mine")
+        assert "Not a directory" in check(node, "salvage", node.home + "-new", want=1)
+        assert other.read_text() == "mine"
+
+
 def a_wal_that_is_deleted_in_use_costs_no_write() -> None:
     with Cluster(1, namespaces=False) as cluster:
         cluster.form()
@@ -304,6 +315,7 @@ TESTS = [
     salvage_keeps_the_writes_before_the_damage,
     salvage_keeps_a_log_whose_mark_cannot_be_read,
     salvage_without_enough_descriptors_gives_no_entry_up,
+    what_cannot_be_listed_is_not_taken_for_a_new_part,
     a_wal_that_is_deleted_in_use_costs_no_write,
     a_log_that_is_deleted_in_use_stops_writes_and_is_salvaged_whole,
     recover_takes_a_state_that_is_ahead_of_its_log,
