@@ -161,7 +161,7 @@ static enum status replace_file(const char *path, struct bytes content, struct e
     FILE *f = fopen(temp, "we");
     if (f == NULL)
         return fail(e, STATUS_IO, "%s: %s", temp, strerror(errno));
-    bool is_good = stat(path, &before) != 0 || keep_rights(fileno(f), &before);
+    bool is_good = stat(path, &before) == 0 && keep_rights(fileno(f), &before);
     is_good = is_good && fwrite(content.data, 1, content.size, f) == content.size;
     is_good = fflush(f) == 0 && is_good;
     is_good = fsync(fileno(f)) == 0 && is_good;

@@ -3,9 +3,11 @@
 
 #include "test.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "command/secrets.h"
 #include "command/settings.h"
@@ -516,6 +518,35 @@ static void rewrite_keeps_comments_and_order(void **state)
     unlink(path);
 }
 
+static bool stat_fails;
+
+int stat(const char *path, struct stat *info)
+{
+    if (!stat_fails)
+        return fstatat(AT_FDCWD, path, info, 0);
+    errno = EIO;
+    return -1;
+}
+
+static void rewrite_fails_where_it_cannot_keep_the_rights(void **state)
+{
+    (void)state;
+    char path[32];
+    struct config c;
+    struct error e = {0};
+    write_file(path, "requirepass x\n");
+    assert_int_equal(read_all(&c, &e, 1, (const char *[]){path}), STATUS_OK);
+    set(&c, "timeout", "9");
+    stat_fails = true;
+    const enum status status = config_rewrite(&c, &e);
+    stat_fails = false;
+    assert_int_equal(status, STATUS_IO);
+    assert_non_null(strstr(e.text, strerror(EIO)));
+    check_text(path, "requirepass x\n");
+    config_clear(&c);
+    unlink(path);
+}
+
 static void rewrite_wins_over_included_files_and_copies_nothing_of_them(void **state)
 {
     (void)state;
@@ -848,6 +879,7 @@ int main(void)
         cmocka_unit_test(percentiles_are_shown_as_they_were_written),
         cmocka_unit_test(a_folder_that_cannot_be_read_is_not_taken_for_empty),
         cmocka_unit_test(rewrite_keeps_comments_and_order),
+        cmocka_unit_test(rewrite_fails_where_it_cannot_keep_the_rights),
         cmocka_unit_test(rewrite_takes_the_command_line_but_for_cluster_init),
         cmocka_unit_test(rewrite_wins_over_included_files_and_copies_nothing_of_them),
         cmocka_unit_test(what_rewrite_writes_is_read_again),
