@@ -61,21 +61,27 @@ static enum status read_secret(const char *path, bool is_new, char secret[static
     return STATUS_OK;
 }
 
+/* It gets its name last: a later start takes the file as it is. */
 static enum status make_secret(const char *path, char secret[static PEER_SECRET_MAX],
                                struct error *e)
 {
+    char part[DISK_PATH_MAX + sizeof(".part")];
+    snprintf(part, sizeof(part), "%s.part", path);
     uint8_t random[32];
     prng_secret(random, sizeof(random));
     struct buf text = {0};
     for (size_t i = 0; i < sizeof(random); i++)
         buf_printf(&text, "%02x", random[i]);
     buf_append_u8(&text, '\n');
-    const enum status status = disk_replace(disk_real(), path, buf_bytes(&text), e);
+    enum status status = disk_replace(disk_real(), part, buf_bytes(&text), e);
     buf_clear(&text);
     if (status != STATUS_OK)
         return status;
-    if (chmod(path, 0600) != 0)
-        return fail(e, STATUS_IO, "cannot protect %s: %s", path, strerror(errno));
+    if (chmod(part, 0600) != 0)
+        return fail(e, STATUS_IO, "cannot protect %s: %s", part, strerror(errno));
+    status = disk_rename(disk_real(), part, path, e);
+    if (status != STATUS_OK)
+        return status;
     log_info("server", "made a secret for the cluster", "file=%s (other nodes need a copy)", path);
     return read_secret(path, true, secret, e);
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "command/secrets.h"
 #include "command/settings.h"
+#include "server/cluster_secret.h"
 #include "server/config.h"
 #include "server/config_users.h"
 
@@ -857,6 +858,38 @@ static void settings_that_are_passwords_are_known_as_such(void **state)
     }
 }
 
+static bool chmod_fails;
+
+int chmod(const char *path, mode_t mode)
+{
+    if (!chmod_fails)
+        return fchmodat(AT_FDCWD, path, mode, 0);
+    errno = EIO;
+    return -1;
+}
+
+static void a_secret_is_protected_although_the_first_start_failed(void **state)
+{
+    (void)state;
+    char dir[] = "secret-test-XXXXXX", path[64], secret[PEER_SECRET_MAX];
+    struct config c;
+    struct error e = {0};
+    struct stat info;
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(read_all(&c, &e, 2, (const char *[]){"--dir", dir}), STATUS_OK);
+    chmod_fails = true;
+    const enum status status = cluster_secret_find(&c, true, secret, &e);
+    chmod_fails = false;
+    assert_int_equal(status, STATUS_IO);
+    assert_int_equal(cluster_secret_find(&c, true, secret, &e), STATUS_OK);
+    snprintf(path, sizeof(path), "%s/secret", dir);
+    assert_int_equal(stat(path, &info), 0);
+    assert_int_equal(info.st_mode & 0777, 0600);
+    unlink(path);
+    assert_int_equal(rmdir(dir), 0);
+    config_clear(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -878,6 +911,7 @@ int main(void)
         cmocka_unit_test(files_include_others),
         cmocka_unit_test(percentiles_are_shown_as_they_were_written),
         cmocka_unit_test(a_folder_that_cannot_be_read_is_not_taken_for_empty),
+        cmocka_unit_test(a_secret_is_protected_although_the_first_start_failed),
         cmocka_unit_test(rewrite_keeps_comments_and_order),
         cmocka_unit_test(rewrite_fails_where_it_cannot_keep_the_rights),
         cmocka_unit_test(rewrite_takes_the_command_line_but_for_cluster_init),
