@@ -100,8 +100,9 @@ static void conn_write(struct peer_conn *c)
     while (c->out.size > 0) {
         const ssize_t written = stream_write(&c->stream, buf_data(&c->out), c->out.size);
         if (written == STREAM_AGAIN) {
-            event_add(c->writable, NULL);
             c->waits_writable = true;
+            if (event_add(c->writable, NULL) != 0)
+                peer_conn_end(c, false, "its socket cannot be watched");
             return;
         }
         if (written < 0) {
@@ -318,14 +319,6 @@ struct peer_conn *peer_conn_new(struct peers *p, struct link *l, int fd)
     return c;
 }
 
-static void start_accepting(struct peers *p)
-{
-    for (size_t i = 0; i < p->listeners.count; i++) {
-        event_add(p->acceptable[i], NULL);
-        peer_socket_ring(p->listeners.fd[i], p->bell);
-    }
-}
-
 static void rest_listeners(struct peers *p)
 {
     const struct timeval rest = peer_milliseconds(LISTEN_REST_MS);
@@ -334,6 +327,17 @@ static void rest_listeners(struct peers *p)
         peer_socket_hush(p->listeners.fd[i], p->bell);
     }
     event_add(p->again, &rest);
+}
+
+static void start_accepting(struct peers *p)
+{
+    bool is_watched = true;
+    for (size_t i = 0; i < p->listeners.count; i++) {
+        is_watched = event_add(p->acceptable[i], NULL) == 0 && is_watched;
+        peer_socket_ring(p->listeners.fd[i], p->bell);
+    }
+    if (!is_watched)
+        rest_listeners(p);
 }
 
 static void on_rested(evutil_socket_t fd, short what, void *context)

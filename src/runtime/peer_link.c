@@ -130,7 +130,11 @@ static void link_resolve(struct link *l)
         return;
     }
     l->resolving = peer_event_make(l->peers, fd, EV_READ, on_resolved, l);
-    event_add(l->resolving, NULL);
+    if (event_add(l->resolving, NULL) != 0) {
+        end_lookup(l);
+        link_lost(l, false, false, "its lookup cannot be watched");
+        return;
+    }
     peer_socket_ring(fd, l->peers->bell);
 }
 

@@ -8,6 +8,8 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -321,6 +323,36 @@ static void names_are_resolved(void **state)
     RUN_UNTIL(&a, &b, a.consensus.up[0] == 1);
     end_close(&a);
     end_close(&b);
+}
+
+static bool refuses_watch; /* the next one */
+
+int epoll_ctl(int set, int operation, int fd, struct epoll_event *event)
+{
+    if (!refuses_watch || operation == EPOLL_CTL_DEL)
+        return (int)syscall(SYS_epoll_ctl, set, operation, fd, event);
+    refuses_watch = false;
+    errno = ENOMEM;
+    return -1;
+}
+
+static void a_listener_or_lookup_that_cannot_be_watched_is_tried_again(void **state)
+{
+    (void)state;
+    for (int is_lookup = 0; is_lookup < 2; is_lookup++) {
+        struct end a, b;
+        const struct peers_options oa = options(1), ob = options(2);
+        end_open(&a, &oa);
+        refuses_watch = !is_lookup;
+        end_open(&b, &ob);
+        assert_false(refuses_watch);
+        refuses_watch = is_lookup;
+        dial(&a, 2, "localhost", peers_port(b.peers));
+        RUN_UNTIL(&a, &b, a.consensus.up[0] == 1 && a.consensus.up[1] == 1);
+        assert_false(refuses_watch);
+        end_close(&a);
+        end_close(&b);
+    }
 }
 
 /* --- raw sockets ------------------------------------------------------------------------------ */
@@ -718,6 +750,7 @@ int main(void)
         cmocka_unit_test(an_introduction_ends_a_handshake_with_another_cluster),
         cmocka_unit_test(addresses_that_nobody_announces_are_taken_from_the_connection),
         cmocka_unit_test(names_are_resolved),
+        cmocka_unit_test(a_listener_or_lookup_that_cannot_be_watched_is_tried_again),
         cmocka_unit_test(clients_at_the_wrong_port_are_told),
         cmocka_unit_test(nonsense_ends_the_connection),
         cmocka_unit_test(who_says_nothing_is_disconnected),
