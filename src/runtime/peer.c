@@ -27,9 +27,9 @@
 #define HANDSHAKE_MS 2000
 #define HANDSHAKE_BYTES_MAX 4096
 #define READ_BYTES (64u << 10)
-#define READS_PER_EVENT 8          /* then the other connections have their turn */
-#define RECORDS_PER_EVENT 32       /* the same in TLS, of at most 16 KiB each */
-#define COMPLAINT_US 1000000       /* between two log lines about strangers */
+#define READS_PER_EVENT 8    /* then the other connections have their turn */
+#define RECORDS_PER_EVENT 32 /* the same in TLS, of at most 16 KiB each */
+#define COMPLAINT_US 1000000 /* between two log lines about strangers */
 
 /* --- connections ------------------------------------------------------------------------------ */
 
@@ -420,9 +420,11 @@ void peers_close(struct peers *p)
     p->consensus = NULL;
     while (p->link_count > 0)
         link_free(p->links[--p->link_count]);
-    struct queue_node *first;
-    while ((first = queue_first(&p->incoming)) != NULL)
-        peer_conn_free(container_of(first, struct peer_conn, node));
+    struct queue_node *next;
+    for (struct queue_node *at = queue_first(&p->incoming); at != NULL; at = next) {
+        next = queue_next(&p->incoming, at);
+        peer_conn_free(container_of(at, struct peer_conn, node));
+    }
     for (size_t i = 0; i < p->listeners.count; i++) {
         event_free(p->acceptable[i]);
         close(p->listeners.fd[i]);
