@@ -193,7 +193,7 @@ static enum status guard_empty_key(struct kv_rocks *k, struct error *e)
 static enum status take_in(struct kv_rocks *k, const char *const *files, size_t count,
                            bool *is_in_doubt, struct error *e)
 {
-    const bool is_first = rocksdb_get_latest_sequence_number(k->db) == 0;
+    const bool is_first = rocksdb_get_latest_sequence_number(k->db) <= 1; /* 1: the guard's */
     const enum status status = guard_empty_key(k, e);
     if (status != STATUS_OK)
         return status;
