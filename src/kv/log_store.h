@@ -17,6 +17,7 @@
 #include "base/buf.h"
 
 #define LOG_DIR "log"
+#define RESTORE_DIR "restore.part" /* beside it: what avow-check makes, until it is whole */
 #define LOG_PAYLOAD_MAX (64u << 20) /* bytes of one entry: far above what Raft proposes */
 
 struct disk;

@@ -72,6 +72,21 @@ static enum status read_marks(struct directory *d, struct error *e)
     return status;
 }
 
+/* The log is moved in last. Without it the node would take itself for new, and might found an empty
+ * cluster. */
+static enum status check_not_half_restored(const char *dir, struct error *e)
+{
+    bool has_part = false, has_log = true;
+    enum status status = disk_exists(disk_real(), dir, RESTORE_DIR, &has_part, e);
+    if (status == STATUS_OK && has_part)
+        status = disk_exists(disk_real(), dir, LOG_DIR, &has_log, e);
+    if (status != STATUS_OK || has_log)
+        return status;
+    return fail(e, STATUS_INVALID,
+                "%.200s has " RESTORE_DIR ": a restore or salvage into it has not ended. If it was "
+                "killed, empty the directory and run it again", dir);
+}
+
 static void write_file(const struct directory *d, const char *name, const char *text)
 {
     char path[DISK_PATH_MAX];
@@ -247,6 +262,8 @@ enum status directory_open(struct directory *d, const struct node_options *optio
     struct log_identity *identity = &recovered->identity;
     *d = (struct directory){.config = options->config};
     enum status status = make_and_lock(d, e);
+    if (status == STATUS_OK)
+        status = check_not_half_restored(d->config->dir, e);
     if (status == STATUS_OK)
         status = read_marks(d, e);
     if (status == STATUS_OK && d->marks.heal)

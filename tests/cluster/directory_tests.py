@@ -304,7 +304,20 @@ def the_name_of_a_new_directory_is_synced_first() -> None:
         assert "%s/new//..: Input/output error" % parent in said, said
 
 
+def no_cluster_is_founded_where_a_restore_was_killed() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        part = Path(node.home, "restore.part")
+        part.mkdir(parents=True)
+        assert "a restore or salvage into it has not ended" in refusal(node)
+        part.rmdir()
+        cluster.form()
+        part.mkdir()  # beside a log it is only litter
+        restart(node)
+
+
 TESTS = [
+    no_cluster_is_founded_where_a_restore_was_killed,
     the_name_of_a_new_directory_is_synced_first,
     others_files_in_the_directory_stay,
     folders_that_a_clean_up_removed_are_made_again,
