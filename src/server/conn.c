@@ -552,7 +552,7 @@ void conns_cron(struct server *s)
             continue;
         }
         const bool is_unread = (c->blocked != NULL || c->has_ended) && !c->reads_enabled;
-        if (is_unread && conn_socket_has_failed(c)) {
+        if (c->is_unwatched || (is_unread && conn_socket_has_failed(c))) {
             conn_lose(c);
             continue;
         }

@@ -159,6 +159,7 @@ struct conn {
     bool is_paused;             /* waits for the end of CLIENT PAUSE */
     bool has_ended;             /* its client sends nothing more */
     bool has_hung_up;           /* the same, seen while blocked, with bytes unread perhaps */
+    bool is_unwatched;          /* the kernel had no room to watch its socket */
 };
 
 /* --- connections ------------------------------------------------------------------------------ */

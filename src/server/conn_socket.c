@@ -12,7 +12,6 @@
 #include <event2/event.h>
 #include <sys/socket.h>
 
-#include "base/panic.h"
 #include "runtime/loop.h"
 #include "server/io_threads.h"
 #include "server/server.h"
@@ -47,10 +46,11 @@ static void on_writable(evutil_socket_t fd, short what, void *context)
     conn_note_output(c);
 }
 
-static void watch(struct event *event, bool wanted)
+/* Callers may be in the middle of a command: conns_cron() ends the connection. */
+static void watch(struct conn *c, struct event *event, bool wanted)
 {
     if ((wanted ? event_add(event, NULL) : event_del(event)) != 0)
-        panic("event_add or event_del failed");
+        c->is_unwatched = true;
 }
 
 void conn_socket_open(struct conn *c)
@@ -60,7 +60,7 @@ void conn_socket_open(struct conn *c)
     event_assign(&c->read_event, base, fd, EV_READ | EV_PERSIST, on_readable, c);
     event_assign(&c->write_event, base, fd, EV_WRITE | EV_PERSIST, on_writable, c);
     event_assign(&c->close_event, base, fd, EV_CLOSED | EV_PERSIST, on_closed, c);
-    watch(&c->read_event, true);
+    watch(c, &c->read_event, true);
     c->reads_enabled = true;
     if (c->stream.has_more)
         on_readable(fd, EV_READ, c);
@@ -81,7 +81,7 @@ void conn_watch_input(struct conn *c, bool wanted)
         return;
     c->reads_enabled = wanted;
     if (c->stream.link == NULL)
-        watch(&c->read_event, wanted);
+        watch(c, &c->read_event, wanted);
 }
 
 void conn_watch_room(struct conn *c, bool wanted)
@@ -92,13 +92,13 @@ void conn_watch_room(struct conn *c, bool wanted)
         return;
     c->writes_enabled = wanted;
     if (c->stream.link == NULL)
-        watch(&c->write_event, wanted);
+        watch(c, &c->write_event, wanted);
 }
 
 void conn_watch_end(struct conn *c, bool wanted)
 {
     if (c->stream.link == NULL)
-        watch(&c->close_event, wanted);
+        watch(c, &c->close_event, wanted);
     else if (wanted && io_link_has_hung_up(c->stream.link))
         on_closed(c->stream.fd, EV_CLOSED, c);
 }
@@ -135,11 +135,11 @@ void conns_look_at_load(struct server *s)
 static void watch_all(struct conn *c, bool wanted)
 {
     if (c->reads_enabled)
-        watch(&c->read_event, wanted);
+        watch(c, &c->read_event, wanted);
     if (c->writes_enabled)
-        watch(&c->write_event, wanted);
+        watch(c, &c->write_event, wanted);
     if (c->blocked != NULL)
-        watch(&c->close_event, wanted);
+        watch(c, &c->close_event, wanted);
 }
 
 void conn_socket_place(struct conn *c)

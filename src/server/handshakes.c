@@ -231,7 +231,7 @@ static void wait_for(struct handshake *hs, short what)
 {
     event_assign(&hs->event, loop_base(hs->all->loop), hs->fd, what, on_ready, hs);
     if (event_add(&hs->event, NULL) != 0)
-        panic("event_add failed");
+        end(hs, "its socket cannot be watched");
 }
 
 /* --- accepting -------------------------------------------------------------------------------- */
@@ -244,9 +244,12 @@ static bool has_room(const struct handshakes *h)
 
 static void set_listening(struct handshakes *h, bool listens)
 {
-    for (size_t i = 0; i < h->sockets.count && h->listens != listens; i++)
-        if ((listens ? event_add(&h->listening[i], NULL) : event_del(&h->listening[i])) != 0)
-            panic("event_add or event_del failed");
+    if (h->listens == listens)
+        return;
+    for (size_t i = 0; i < h->sockets.count && listens; i++)
+        listens = event_add(&h->listening[i], NULL) == 0; /* else again at the next look */
+    for (size_t i = 0; i < h->sockets.count && !listens; i++)
+        event_del(&h->listening[i]);
     h->listens = listens;
 }
 

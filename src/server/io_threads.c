@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -280,8 +281,11 @@ static void serve(struct io_thread *t, struct io_link *l)
 static void watch(struct io_thread *t, struct io_link *l)
 {
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = l};
-    if (epoll_ctl(t->poll_fd, EPOLL_CTL_ADD, l->socket.fd, &event) != 0)
+    if (epoll_ctl(t->poll_fd, EPOLL_CTL_ADD, l->socket.fd, &event) != 0) {
+        shutdown(l->socket.fd, SHUT_RDWR); /* so that reading finds an end without an event */
+        l->is_ending = true;
         note(&t->telling, l, NEWS_FAILED);
+    }
     l->is_readable = true;
 }
 

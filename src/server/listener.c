@@ -128,9 +128,9 @@ void listener_resume(struct listener *l)
     if (!l->is_paused)
         return;
     l->is_paused = false;
-    for (size_t i = 0; i < l->sockets.count; i++)
+    for (size_t i = 0; i < l->sockets.count && !l->is_paused; i++)
         if (event_add(&l->events[i], NULL) != 0)
-            panic("event_add failed");
+            pause_accepting(l);
 }
 
 /* Only noted: those who have gone meanwhile make room first (listener_turn). */
