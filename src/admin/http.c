@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <event2/bufferevent_ssl.h>
+#include <event2/bufferevent_struct.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -108,6 +109,13 @@ void http_reply_error(struct evhttp_request *request, int status, const char *te
     buf_clear(&body);
 }
 
+bool http_exchange(struct bufferevent *bev, const struct timeval *limit, struct bytes question)
+{
+    return bufferevent_set_timeouts(bev, limit, NULL) == 0 &&
+           bufferevent_enable(bev, EV_READ | EV_WRITE) == 0 &&
+           bufferevent_write(bev, question.data, question.size) == 0;
+}
+
 /* --- connections ------------------------------------------------------------------------------ */
 
 /* Clients beyond the limit, or beyond what the system has room for, wait in the kernel's queue. */
@@ -154,8 +162,12 @@ static struct bufferevent *client_new(struct event_base *base, void *context)
     return client->bev;
 }
 
+/* evhttp gives each connection that it takes a timeout. One that it could not watch it has closed,
+ * though the bufferevent still has the number, which may be a file's by now. */
 static void client_free(struct http *h, struct http_client *client)
 {
+    if (!evutil_timerisset(&client->bev->timeout_write))
+        bufferevent_setfd(client->bev, -1);
     queue_remove(&client->node);
     bufferevent_decref(client->bev);
     free(client);
@@ -169,6 +181,16 @@ static bool has_ended(const struct http_client *client)
     bufferevent_event_cb on_event;
     bufferevent_getcb(client->bev, NULL, NULL, &on_event, NULL);
     return on_event == NULL;
+}
+
+/* evhttp does not notice that the kernel refused to watch a socket: not even a timeout comes. */
+static bool is_unwatched(const struct http_client *client)
+{
+    struct bufferevent *bev = client->bev;
+    const bool needs_event =
+        !client->is_busy || evbuffer_get_length(bufferevent_get_output(bev)) > 0;
+    return needs_event && !event_pending(&bev->ev_read, EV_READ, NULL) &&
+           !event_pending(&bev->ev_write, EV_WRITE, NULL);
 }
 
 /* A whole request in time, however busily it sends; and the answer taken in time. */
@@ -240,6 +262,8 @@ static void sweep(struct http *h, uint64_t now_us)
     for (; node != NULL; node = next) {
         struct http_client *client = container_of(node, struct http_client, node);
         next = queue_next(&h->clients, node);
+        if (!has_ended(client) && is_unwatched(client))
+            bufferevent_trigger_event(client->bev, BEV_EVENT_ERROR, 0);
         if (has_ended(client))
             client_free(h, client);
         else if (is_too_slow(client, now_us))

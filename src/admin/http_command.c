@@ -252,11 +252,10 @@ void command_begin(struct call *call)
         panic("bufferevent_socket_new failed");
     call->peer_fd = -1;
     bufferevent_setcb(c->bev, on_reply, NULL, on_end, c);
-    bufferevent_set_timeouts(c->bev, &limit, NULL);
-    bufferevent_enable(c->bev, EV_READ | EV_WRITE);
-    bufferevent_write(c->bev, buf_data(&call->said), call->said.size);
     queue_push_back(&h->commands, &c->node);
     h->command_count++;
+    if (!http_exchange(c->bev, &limit, buf_bytes(&call->said)))
+        command_fail(c, 503, "a socket cannot be watched: the command was not executed");
 }
 
 void commands_close(struct http *h)

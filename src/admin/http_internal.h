@@ -154,6 +154,10 @@ void http_reply_error(struct evhttp_request *request, int status, const char *te
 void http_add_header(struct evhttp_request *request, const char *name, const char *value);
 const char *http_header(struct evhttp_request *request, const char *name); /* "": none */
 
+/* Sends a question over a socket of this thread's own, whose callbacks are set. false: the socket
+ * cannot be watched; nothing is sent, and no callback comes. */
+bool http_exchange(struct bufferevent *bev, const struct timeval *limit, struct bytes question);
+
 /* Its connection may stay as long as it likes. */
 void http_set_stream(struct http *h, struct evhttp_request *request);
 

@@ -91,9 +91,8 @@ void keeper_begin(struct call *call)
     queue_push_back(&h->orders, &o->node);
     h->order_count++;
     bufferevent_setcb(o->bev, on_line, NULL, on_end, o);
-    bufferevent_set_timeouts(o->bev, &limit, NULL);
-    bufferevent_enable(o->bev, EV_READ | EV_WRITE);
-    bufferevent_write(o->bev, buf_data(&call->answer), call->answer.size);
+    if (!http_exchange(o->bev, &limit, buf_bytes(&call->answer)))
+        order_end(o, 503, "a socket cannot be watched: the keeper was not asked");
 }
 
 void keeper_close(struct http *h)

@@ -72,9 +72,10 @@ static const char *probe_begin(struct http *h)
     if (bev == NULL)
         panic("bufferevent_socket_new failed");
     bufferevent_setcb(bev, on_line, NULL, on_end, &h->probe);
-    bufferevent_set_timeouts(bev, &limit, NULL);
-    bufferevent_enable(bev, EV_READ | EV_WRITE);
-    bufferevent_write(bev, question, sizeof(question) - 1);
+    if (!http_exchange(bev, &limit, bytes_from_string(question))) {
+        bufferevent_free(bev);
+        return "not ready: a socket cannot be watched\n";
+    }
     h->probe.bev = bev;
     return NULL;
 }

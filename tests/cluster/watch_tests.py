@@ -86,4 +86,38 @@ def a_client_that_cannot_be_watched_ends_alone() -> None:
         assert other.call("PING") == b"PONG"
 
 
-TESTS = [a_client_that_cannot_be_watched_ends_alone]
+def request(path: str, body: str = "") -> bytes:
+    return ("%s %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nX-Avow: 1\r\n"
+            "Content-Length: %d\r\n\r\n%s" % ("POST" if body else "GET", path, len(body), body)).encode()
+
+
+def an_http_request_that_cannot_be_watched_ends_alone() -> None:
+    """Each watch of a request is refused in turn."""
+    for trust in (None, any_certificate()):
+        port = free_ports(1)[0]
+        with started("--http-port", str(port), "--http-tls", "yes" if trust else "no") as (_, kernel):
+            for said in (request("/readyz"), request("/api/command", '{"argv": ["PING"]}')):
+                for after in range(100):
+                    kernel.refuse("http", after=after)
+                    heard(port, said, trust)
+                    if not kernel.has_refused():
+                        break
+                kernel.heal()
+                assert 0 < after < 99
+                wait_for("it is not served", lambda said=said: b" 200 " in heard(port, said, trust))
+
+
+def an_http_connection_that_cannot_be_watched_is_closed_once() -> None:
+    """A second close() may hit whatever has got the descriptor's number meanwhile."""
+    for trust in (None, any_certificate()):
+        port = free_ports(1)[0]
+        with started("--http-port", str(port), "--http-tls", "yes" if trust else "no") as (_, kernel):
+            kernel.refuse("http", count=100)
+            assert heard(port, b"") == b""
+            kernel.heal()
+            assert b" 200 " in heard(port, request("/healthz"), trust)
+            assert kernel.stray_closes() == 0
+
+
+TESTS = [a_client_that_cannot_be_watched_ends_alone, an_http_request_that_cannot_be_watched_ends_alone,
+         an_http_connection_that_cannot_be_watched_is_closed_once]
