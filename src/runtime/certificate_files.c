@@ -39,6 +39,20 @@ static enum status open_file(const char *setting, const char *path, BIO **file, 
     return STATUS_OK;
 }
 
+/* OpenSSL takes a read that fails between two certificates for the end of the file. So its
+ * functions that open a file themselves will not do. */
+static enum status close_file(const char *setting, const char *path, BIO *file, struct error *e)
+{
+    FILE *stream = NULL;
+    BIO_get_fp(file, &stream);
+    const bool has_failed = ferror(stream) != 0;
+    BIO_free(file);
+    if (!has_failed)
+        return STATUS_OK;
+    ERR_clear_error();
+    return fail(e, STATUS_INVALID, "%s %s: the file cannot be read to its end", setting, path);
+}
+
 static const char *date_text(const ASN1_TIME *time, char text[static 64])
 {
     BIO *to = BIO_new(BIO_s_mem());
@@ -94,14 +108,32 @@ void certificate_files_tell_authorities(SSL_CTX *context, struct certificate_fac
 
 /* --- certificate and key ---------------------------------------------------------------------- */
 
+static bool read_chain(SSL_CTX *context, BIO *file)
+{
+    X509 *next = PEM_read_bio_X509_AUX(file, NULL, NULL, NULL);
+    bool is_used = next != NULL && SSL_CTX_use_certificate(context, next) == 1;
+    X509_free(next);
+    while (is_used && (next = PEM_read_bio_X509(file, NULL, NULL, NULL)) != NULL) {
+        is_used = SSL_CTX_add1_chain_cert(context, next) == 1;
+        X509_free(next);
+    }
+    const unsigned long why = ERR_peek_last_error();
+    if (!is_used || ERR_GET_LIB(why) != ERR_LIB_PEM || ERR_GET_REASON(why) != PEM_R_NO_START_LINE)
+        return false;
+    ERR_clear_error();
+    return true;
+}
+
 static enum status use_certificate(SSL_CTX *context, const struct tls_pair *pair, struct error *e)
 {
     BIO *file = NULL;
     const enum status status = open_file(pair->cert_setting, pair->cert_file, &file, e);
-    BIO_free(file);
     if (status != STATUS_OK)
         return status;
-    if (SSL_CTX_use_certificate_chain_file(context, pair->cert_file) != 1)
+    const bool is_used = read_chain(context, file);
+    if (close_file(pair->cert_setting, pair->cert_file, file, e) != STATUS_OK)
+        return STATUS_INVALID;
+    if (!is_used)
         return fail(e, STATUS_INVALID, "%s %s: not a certificate in PEM form: %s",
                     pair->cert_setting, pair->cert_file, tls_error_text());
     return check_dates(pair->cert_setting, pair->cert_file, SSL_CTX_get0_certificate(context), e);
@@ -132,7 +164,10 @@ static enum status use_key(SSL_CTX *context, const struct tls_pair *pair, struct
         return status;
     struct passphrase pass = {.text = pair->key_pass};
     EVP_PKEY *key = PEM_read_bio_PrivateKey(file, NULL, give_passphrase, &pass);
-    BIO_free(file);
+    if (close_file(pair->key_setting, pair->key_file, file, e) != STATUS_OK) {
+        EVP_PKEY_free(key);
+        return STATUS_INVALID;
+    }
     if (key == NULL && pass.was_wanted)
         return fail(e, STATUS_INVALID, "%s %s: the key is encrypted, and %s-pass is %s",
                     pair->key_setting, pair->key_file, pair->key_setting,
@@ -159,6 +194,25 @@ enum status certificate_files_pair(SSL_CTX *context, const struct tls_pair *pair
 }
 
 /* --- authorities ------------------------------------------------------------------------------ */
+
+static bool read_authorities(SSL_CTX *context, BIO *file)
+{
+    static char no_passphrase[] = ""; /* else OpenSSL may ask at the terminal */
+    X509_STORE *store = SSL_CTX_get_cert_store(context);
+    STACK_OF(X509_INFO) *all = PEM_X509_INFO_read_bio(file, NULL, NULL, no_passphrase);
+    bool is_used = all != NULL;
+    for (int i = 0; is_used && i < sk_X509_INFO_num(all); i++) {
+        const X509_INFO *one = sk_X509_INFO_value(all, i);
+        is_used = (one->x509 == NULL || X509_STORE_add_cert(store, one->x509) == 1) &&
+                  (one->crl == NULL || X509_STORE_add_crl(store, one->crl) == 1);
+    }
+    sk_X509_INFO_pop_free(all, X509_INFO_free);
+    if (is_used && sk_X509_OBJECT_num(X509_STORE_get0_objects(store)) == 0) {
+        ERR_raise(ERR_LIB_X509, X509_R_NO_CERTIFICATE_OR_CRL_FOUND);
+        return false;
+    }
+    return is_used;
+}
 
 /* A bundle may hold old authorities beside the one that counts: one that is valid will do. */
 static enum status check_authorities(SSL_CTX *context, const char *file, struct error *e)
@@ -206,10 +260,12 @@ enum status certificate_files_authorities(SSL_CTX *context, const char *file, co
     if (*file != '\0') {
         BIO *opened = NULL;
         const enum status status = open_file("tls-ca-cert-file", file, &opened, e);
-        BIO_free(opened);
         if (status != STATUS_OK)
             return status;
-        if (SSL_CTX_load_verify_file(context, file) != 1)
+        const bool is_used = read_authorities(context, opened);
+        if (close_file("tls-ca-cert-file", file, opened, e) != STATUS_OK)
+            return STATUS_INVALID;
+        if (!is_used)
             return fail(e, STATUS_INVALID, "tls-ca-cert-file %s: not certificates in PEM form: %s",
                         file, tls_error_text());
         if (check_authorities(context, file, e) != STATUS_OK)

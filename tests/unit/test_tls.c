@@ -1,10 +1,12 @@
 /* test_tls.c -- certificate files that will not do, and the stream of bytes in TLS. */
 
+#define _GNU_SOURCE /* fgets_unlocked */
 #include "test.h"
 
 #include <fcntl.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -69,6 +71,36 @@ static void files_that_will_not_do_are_named_with_the_reason(void **state)
     o.auth_clients = TLS_AUTH_NO;
     o.ca_dir = "";
     assert_int_equal(certificates_check(&o, &e), STATUS_OK);
+}
+
+static int lines_until_error; /* 0: none comes */
+
+/* OpenSSL's fgets(). From one line on it reads a directory, which fails. */
+char *failing_fgets(char *to, int size, FILE *f) __asm__("fgets");
+char *failing_fgets(char *to, int size, FILE *f)
+{
+    if (lines_until_error > 0 && --lines_until_error == 0) {
+        const int directory = open("/", O_RDONLY | O_CLOEXEC);
+        __fpurge(f);
+        assert_int_equal(dup2(directory, fileno(f)), fileno(f));
+        close(directory);
+    }
+    return fgets_unlocked(to, size, f);
+}
+
+static void a_read_that_fails_is_not_the_end_of_a_file(void **state)
+{
+    const struct tls_world *w = *state;
+    struct error e;
+    int line = 0;
+    while (lines_until_error == 0) {
+        lines_until_error = ++line;
+        const enum status status = certificates_check(&w->options, &e);
+        assert_int_equal(status, lines_until_error == 0 ? STATUS_INVALID : STATUS_OK);
+        assert_true(status == STATUS_OK || strstr(e.text, "cannot be read to its end") != NULL);
+    }
+    lines_until_error = 0;
+    assert_true(line > 10);
 }
 
 static void certificates_out_of_their_time_are_refused(void **state)
@@ -282,6 +314,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(files_that_will_not_do_are_named_with_the_reason),
+        cmocka_unit_test(a_read_that_fails_is_not_the_end_of_a_file),
         cmocka_unit_test(certificates_out_of_their_time_are_refused),
         cmocka_unit_test(protocols_and_ciphers_are_checked),
         cmocka_unit_test(a_client_needs_a_certificate_of_the_authority),
