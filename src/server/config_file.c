@@ -1,7 +1,9 @@
 /* config_file.c -- settings from a file in redis.conf's syntax and from the command line. */
 
+#define _GNU_SOURCE /* GLOB_ALTDIRFUNC */
 #include "server/config_file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <glob.h>
 #include <stdio.h>
@@ -202,6 +204,38 @@ static int ends_search(const char *folder, int why)
     return why != ENOENT && why != ENOTDIR;
 }
 
+static _Thread_local bool listing_failed; /* glob() passes no context */
+
+static void *open_folder(const char *path)
+{
+    return opendir(path);
+}
+
+static struct dirent *read_folder(void *folder)
+{
+    errno = 0;
+    struct dirent *entry = readdir(folder);
+    listing_failed |= entry == NULL && errno != 0;
+    return entry;
+}
+
+static void close_folder(void *folder)
+{
+    closedir(folder);
+}
+
+/* glob() by itself takes an error in the middle of a folder for its end. */
+static bool find_files(const char *pattern, glob_t *found)
+{
+    const bool is_name = strpbrk(pattern, "*?[") == NULL; /* then opening it tells what is wrong */
+    *found = (glob_t){.gl_opendir = open_folder, .gl_readdir = read_folder,
+                      .gl_closedir = close_folder, .gl_stat = stat, .gl_lstat = lstat};
+    listing_failed = false;
+    const int outcome =
+        glob(pattern, GLOB_ALTDIRFUNC | (is_name ? GLOB_NOCHECK : 0), ends_search, found);
+    return (outcome == 0 || outcome == GLOB_NOMATCH) && !listing_failed;
+}
+
 static enum status include(struct config *c, const struct bytes *words, size_t count,
                            struct error *e)
 {
@@ -211,11 +245,9 @@ static enum status include(struct config *c, const struct bytes *words, size_t c
         return fail(e, STATUS_INVALID, "files include each other, or more than %d deep",
                     INCLUDE_DEPTH_MAX);
     char *pattern = string_of(words[1]);
-    glob_t found = {0};
-    const bool is_name = strpbrk(pattern, "*?[") == NULL; /* then opening it tells what is wrong */
-    const int outcome = glob(pattern, is_name ? GLOB_NOCHECK : 0, ends_search, &found);
+    glob_t found;
     enum status status = STATUS_OK;
-    if (outcome != 0 && outcome != GLOB_NOMATCH)
+    if (!find_files(pattern, &found))
         status = fail(e, STATUS_IO, "cannot look for %s: a folder cannot be read", pattern);
     for (size_t i = 0; status == STATUS_OK && i < found.gl_pathc; i++) {
         if (++c->include_count > INCLUDES_MAX)

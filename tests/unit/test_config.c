@@ -2,6 +2,7 @@
  * and that docs/CONFIG.md tells all of it. */
 
 #include "test.h"
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -478,6 +479,29 @@ static void a_folder_that_cannot_be_read_is_not_taken_for_empty(void **state)
     unlink(folder);
 }
 
+static bool listings_fail;
+
+/* What it opens for a listing is no folder any more. */
+DIR *opendir(const char *path)
+{
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
+    if (folder != NULL && listings_fail) {
+        const int other = open("/dev/null", O_RDONLY | O_CLOEXEC);
+        assert_int_equal(dup2(other, fd), fd);
+        close(other);
+    }
+    return folder;
+}
+
+static void a_listing_that_fails_has_not_ended(void **state)
+{
+    (void)state;
+    listings_fail = true;
+    check_file_error("include /*.none\n", ":1: cannot look for /*.none: a folder cannot be read");
+    listings_fail = false;
+}
+
 static void percentiles_are_shown_as_they_were_written(void **state)
 {
     (void)state;
@@ -911,6 +935,7 @@ int main(void)
         cmocka_unit_test(files_include_others),
         cmocka_unit_test(percentiles_are_shown_as_they_were_written),
         cmocka_unit_test(a_folder_that_cannot_be_read_is_not_taken_for_empty),
+        cmocka_unit_test(a_listing_that_fails_has_not_ended),
         cmocka_unit_test(a_secret_is_protected_although_the_first_start_failed),
         cmocka_unit_test(rewrite_keeps_comments_and_order),
         cmocka_unit_test(rewrite_fails_where_it_cannot_keep_the_rights),
