@@ -259,6 +259,8 @@ void pending_admin_done(struct server *s, struct admin *admin)
         pending_free(p);
     else if (p->kind == PENDING_STATUS || (p->kind == PENDING_SAVE && p->finish && admin->ok))
         finish(p);
+    else if (p->lacks_room && !admin->ok)
+        refuse_flush(p);
     else if (p->kind == PENDING_ADMIN || p->kind == PENDING_SAVE)
         reply_outcome(p, admin);
     /* PENDING_WAIT looks by itself, in pending_turn() */
@@ -392,6 +394,18 @@ void pending_described(struct pending *p)
         pending_free(p);
 }
 
+/* Its client is answered when it has ended, and so may ask again at once. */
+static void give_up_save(struct pending *save)
+{
+    struct pending *p = xcalloc(1, sizeof(*p));
+    p->kind = PENDING_ADMIN;
+    p->server = save->server;
+    enqueue(p);
+    save->lacks_room = pending_admin(p, ADMIN_CANCEL_SAVE);
+    if (!save->lacks_room)
+        pending_free(p);
+}
+
 static void turn_one(struct pending *p)
 {
     struct server *s = p->server;
@@ -420,8 +434,8 @@ static void turn_one(struct pending *p)
             finish(p);
         return;
     case PENDING_SAVE:
-        if (s->status.flush_failed)
-            refuse_flush(p);
+        if (s->status.flush_failed && !p->lacks_room)
+            give_up_save(p);
         return;
     case PENDING_WAIT:
     case PENDING_DESCRIBE:

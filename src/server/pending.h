@@ -44,6 +44,7 @@ struct pending {
     uint8_t answer;        /* PENDING_CLIENT: enum client_answer */
     bool asked;            /* an admin request for it is under way */
     bool was_refused;      /* its last one was */
+    bool lacks_room;       /* PENDING_SAVE: it was cancelled because the disk is full */
     struct admin *admin;
     struct log_describe describe;
     struct buf *lines;     /* PENDING_DESCRIBE, _MOVE */
