@@ -7,6 +7,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+from pathlib import Path
 from typing import Any, Optional
 
 from avow import SERVER, Client, Cluster, Skipped, free_ports, make_certificates
@@ -335,7 +336,41 @@ def a_wait_for_a_copy_ends_at_ctrl_c() -> None:
                 tool.kill()
 
 
-TESTS = [a_wait_for_a_copy_ends_at_ctrl_c,
+def root_follows_links_of_the_service_with_its_rights_only() -> None:
+    """The service is a mock, with its folder below the test's; it ends the tool where it would be started."""
+    if os.geteuid() != 0:
+        raise Skipped("no root")
+    with Installed(None) as installed:
+        tool, folder, of_root = installed.bin + "/avow-cluster", Path(installed.home, "etc"), Path(installed.home, "of-root")
+        Path(tool).write_text(Path(TOOL).read_text().replace("/etc/avow", str(folder)).replace("/run/systemd/system", "/"))
+        Path(installed.bin, "systemctl").write_text('#!/bin/sh\n[ "$1" = stop ] || { echo "would start"; exit 1; }\n')
+        os.chmod(installed.bin + "/systemctl", 0o755)
+        of_root.write_text("timeout 1\n")
+
+        def join(name: str, target: Path) -> str:
+            shutil.rmtree(folder, ignore_errors=True)
+            folder.mkdir()
+            for path in (folder / "avow.conf", folder / "secret", folder / "own"):
+                path.write_text("timeout 1\n")
+            for path in (folder, folder / "own"):
+                shutil.chown(path, "nobody", "nogroup")
+            (folder / name).unlink()
+            (folder / name).symlink_to(target)
+            return subprocess.run([tool, "join", "127.0.0.1:%d" % port], input=16 * "s", text=True, timeout=120,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                  env={"PATH": installed.bin + ":" + installed.path, "HOME": installed.home}).stdout
+
+        port, absent = free_ports(1)[0], Path(installed.home, "absent")
+        for name, target in (("avow.conf", of_root), ("secret", of_root), ("secret", absent)):
+            said = join(name, target)
+            assert of_root.read_text() == "timeout 1\n" and not absent.exists(), (name, target)
+            assert "cannot write %s" % (folder / name) in said, said
+        for name in ("avow.conf", "secret"):
+            assert "would start" in join(name, folder / "own")
+            assert (folder / "secret").read_text() == 16 * "s" and "port %d\n" % port in (folder / "avow.conf").read_text()
+
+
+TESTS = [a_wait_for_a_copy_ends_at_ctrl_c, root_follows_links_of_the_service_with_its_rights_only,
          members_are_changed_while_the_default_user_is_off,
          a_member_is_found_at_its_tls_port, members_with_two_ports_are_asked_over_tls,
          members_are_found_at_any_loopback_address,
