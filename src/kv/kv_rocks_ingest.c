@@ -171,9 +171,7 @@ static bool is_failed_sync(const char *text)
 
 /* RocksDB 7 reads the first key of a file that it ingests without looking for an error. After one
  * it notes the empty key as both ends of the file, succeeds, and never finds its rows. So a
- * tombstone of that key is kept in memory: a file that overlaps rows in memory is refused.
- *
- * A write would wait while compactions are far behind; then the next flush tries again. */
+ * tombstone of that key is kept in memory: a file that overlaps rows in memory is refused. */
 static enum status guard_empty_key(struct kv_rocks *k, struct error *e)
 {
     if (rocks_property(k, "rocksdb.num-entries-active-mem-table") > 0)
@@ -181,13 +179,9 @@ static enum status guard_empty_key(struct kv_rocks *k, struct error *e)
     char *text = NULL;
     rocksdb_writeoptions_t *options = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(options, 1);
-    rocksdb_writeoptions_set_no_slowdown(options, 1);
     rocksdb_delete(k->db, options, "", 0, &text);
     rocksdb_writeoptions_destroy(options);
-    if (text == NULL || strstr(text, "Write stall") == NULL)
-        return rocks_failed(k->path, text, e);
-    rocksdb_free(text);
-    return STATUS_OK;
+    return rocks_failed(k->path, text, e);
 }
 
 static enum status take_in(struct kv_rocks *k, const char *const *files, size_t count,

@@ -2,6 +2,8 @@
 
 #include "kv/kv_rocks_options.h"
 
+#include <limits.h>
+
 #include "base/crc32c.h"
 #include "base/panic.h"
 #include "base/thread.h"
@@ -110,6 +112,9 @@ static void set_state_options(rocksdb_options_t *o)
      * though most of that may be dead rows. */
     set_by_name(o, "allow_fallocate=false");
     set_by_name(o, "avoid_flush_during_shutdown=true"); /* only a guard is in the memtable */
+    /* That guard is the only write, and must not wait for compactions. */
+    rocksdb_options_set_level0_stop_writes_trigger(o, INT_MAX);
+    rocksdb_options_set_hard_pending_compaction_bytes_limit(o, 0);
     rocksdb_options_set_max_background_compactions(o, (int)rocks_compactions_max());
     /* A file overlaps at most so much of the next level: a nearly full disk has room for that. */
     rocksdb_options_set_max_compaction_bytes(o, KV_ONE_LEVEL_BYTES);

@@ -54,7 +54,7 @@ tests_unit_test_kv_history_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(ROCKSDB_CFLA
 tests_unit_test_kv_history_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_damage_SOURCES = tests/unit/test_kv_damage.c tests/unit/kv_place.h
-tests_unit_test_kv_damage_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_kv_damage_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(ROCKSDB_CFLAGS)
 tests_unit_test_kv_damage_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_windows_SOURCES = tests/unit/test_kv_windows.c tests/unit/kv_place.h

@@ -13,6 +13,7 @@
 #include "base/encode.h"
 #include "base/prng.h"
 #include "kv/kv.h"
+#include "kv/kv_rocks_internal.h"
 #include "kv/log_store.h"
 #include "kv_place.h"
 
@@ -394,7 +395,7 @@ static void a_flush_whose_read_fails_is_whole_or_refused(void **state)
             at++;
 }
 
-/* RocksDB stalls writes, that of the guard too, from 36 files in level 0 on. */
+/* Left alone, RocksDB stops writes, that of the guard too, from 36 files in level 0 on. */
 static void a_state_whose_compactions_are_far_behind_opens_and_is_flushed(void **state)
 {
     (void)state;
@@ -408,6 +409,7 @@ static void a_state_whose_compactions_are_far_behind_opens_and_is_flushed(void *
     kv_close(kv);
     kv = open_state(&place, false, &e);
     assert_non_null(kv);
+    assert_int_equal(rocks_property(rocks_of(kv), "rocksdb.num-entries-active-mem-table"), 1);
     take_in(kv, (struct some_rows){0, 3, 1, "", ""}, NULL);
     assert_int_equal(count_rows(kv), 3);
     kv_close(kv);
