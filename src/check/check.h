@@ -34,6 +34,8 @@ struct node_dir {
 /* read_only false: the log is opened for a change, which counts a life. */
 enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only,
                           struct error *e) MUST_CHECK;
+#define REMAINS_TRIES 3 /* of a read that fails: a dying disk often gives it at the next */
+
 /* For a log that may be damaged or gone: it is opened unchecked, or .log is NULL and *log_error
  * says why. Of .recovered the hash key is always there. */
 enum status node_dir_open_remains(struct node_dir *n, const char *dir, struct error *log_error,

@@ -116,8 +116,10 @@ enum status node_dir_open_remains(struct node_dir *n, const char *dir, struct er
         status = open_state(n, e);
     if (status != STATUS_OK)
         return status;
-    const bool has_key = log_store_open(&options, &n->log, &n->recovered, log_error) == STATUS_OK &&
-                         identity->node_id != 0;
+    enum status log_status = STATUS_IO;
+    for (int i = 0; i < REMAINS_TRIES && log_status == STATUS_IO; i++)
+        log_status = log_store_open(&options, &n->log, &n->recovered, log_error);
+    const bool has_key = log_status == STATUS_OK && identity->node_id != 0;
     if (!has_key && state_hash_key_read(n->disk, dir, identity->hash_key, &cause) != STATUS_OK)
         return fail(e, cause.status, "the state cannot be read without its hash key, which the log"
                     " does not give: %.300s", cause.text);

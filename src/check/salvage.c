@@ -26,14 +26,22 @@ struct salvage {
     uint64_t clock_ms;    /* of the log at the last one */
 };
 
+/* Into s->block. false: that has only the entries before the one that cannot be read. */
+static bool read_entries(struct salvage *s, const struct log_range *range)
+{
+    enum status status = STATUS_IO;
+    for (int i = 0; i < REMAINS_TRIES && status == STATUS_IO; i++)
+        status = log_store_read(s->from.log, range, &s->block, &s->log_end);
+    return status == STATUS_OK;
+}
+
 /* 0: the entry cannot be read. */
 static uint64_t term_at(struct salvage *s, uint64_t index)
 {
     const struct log_range range = {index, index, 0};
     if (index == s->from.recovered.base_index)
         return s->from.recovered.base_term;
-    const enum status status = log_store_read(s->from.log, &range, &s->block, &s->log_end);
-    return status == STATUS_OK ? s->block.entries[0].term : 0;
+    return read_entries(s, &range) ? s->block.entries[0].term : 0;
 }
 
 /* A log may end with entries that were never committed, while the state has gone on without it. By
@@ -52,7 +60,7 @@ static enum status take_entries(struct salvage *s, struct error *e)
     bool has_more = s->from.log != NULL && log_continues_state(s);
     while (status == STATUS_OK && has_more) {
         const struct log_range range = {s->to.index + 1, UINT64_MAX, READ_BYTES};
-        has_more = log_store_read(s->from.log, &range, &s->block, &s->log_end) == STATUS_OK;
+        has_more = read_entries(s, &range);
         for (size_t i = 0; status == STATUS_OK && i < s->block.count; i++) {
             const struct log_entry *entry = &s->block.entries[i];
             if (entry->kind == RAFT_DATA)

@@ -1,5 +1,6 @@
 """directory_tests.py -- a node's directory as people treat it: others' files in it, parts that are lost or mixed up, log and
 state on disks of their own; and avow-check salvage."""
+import itertools
 import re
 import shutil
 import subprocess
@@ -11,7 +12,7 @@ from backup_tests import archived
 from damage_tests import OPTIONS, fill, read_all
 from digest_tests import wait_for
 from recover_tests import CHECK, check
-from shim import FAIL_ONCE, SYNC, BadDisk, flip
+from shim import FAIL_ONCE, READ, SYNC, BadDisk, flip
 
 
 def refusal(node: Node) -> str:
@@ -189,6 +190,27 @@ def salvage_without_enough_descriptors_gives_no_entry_up() -> None:
         assert node.call("GET", "counter") == b"12"
 
 
+def salvage_gives_no_entry_up_for_a_read_that_fails_once() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("SAVE")
+        for i in range(4):
+            node.call("SET", "key:%d" % i, "x" * 5000)  # a block each
+        restart(node)  # moves them to a table
+        node.kill()
+        whole = check(node, "salvage", node.home + "-new").splitlines()[0]
+        disk = BadDisk(node)
+        for good in itertools.count():
+            disk.set(FAIL_ONCE, READ, "log/", good)
+            command = [*node.wrapper, CHECK, "salvage", node.home, "%s-%d" % (node.home, good)]
+            done = subprocess.run(command, capture_output=True, text=True, timeout=60)
+            assert done.stdout.splitlines()[:1] == [whole], (good, done)
+            if disk.hits == good:
+                break
+        assert good > 4
+
+
 def what_cannot_be_listed_is_not_taken_for_a_new_part() -> None:
     with Cluster(1, namespaces=False) as cluster:
         cluster.form()
@@ -328,6 +350,7 @@ TESTS = [
     salvage_keeps_the_writes_before_the_damage,
     salvage_keeps_a_log_whose_mark_cannot_be_read,
     salvage_without_enough_descriptors_gives_no_entry_up,
+    salvage_gives_no_entry_up_for_a_read_that_fails_once,
     what_cannot_be_listed_is_not_taken_for_a_new_part,
     a_wal_that_is_deleted_in_use_costs_no_write,
     a_log_that_is_deleted_in_use_stops_writes_and_is_salvaged_whole,
