@@ -33,6 +33,7 @@ def each_node_may_have_any_ports() -> None:
         cluster.wait_writable(nodes=cluster.nodes[:1])
         for node in cluster.nodes[1:]:
             assert cluster.nodes[0].call("RAFT", "ADD", "%s:%d" % (node.host, peer_ports[node])) == b"OK"
+            cluster.wait_ready(node)  # it votes a moment before it serves
         cluster.restart_often(cluster.nodes[2], 1)
         ports = {node.port for node in cluster.nodes}
         wait_for("wrong ports", lambda: all(ports_in(node.call("CLUSTER", "NODES").decode()) == ports for node in cluster.nodes), 10)
