@@ -32,8 +32,8 @@ static enum status make_part(struct new_dir *d, struct error *e)
     if (status != STATUS_OK && status != STATUS_NOT_FOUND)
         return status;
     d->is_there = status == STATUS_OK;
-    if (snprintf(d->part, sizeof(d->part), d->is_there ? "%s/" RESTORE_DIR : "%s.part",
-                 d->dir) >= (int)sizeof(d->part))
+    if (snprintf(d->part, sizeof(d->part), d->is_there ? "%s/" RESTORE_DIR : "%s.part", d->dir) >=
+        (int)sizeof(d->part))
         return fail(e, STATUS_INVALID, "the path %.100s is too long", d->dir);
     status = disk_list(d->disk, d->part, &names, e);
     buf_clear(&names);

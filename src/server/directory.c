@@ -84,7 +84,8 @@ static enum status check_not_half_restored(const char *dir, struct error *e)
         return status;
     return fail(e, STATUS_INVALID,
                 "%.200s has " RESTORE_DIR ": a restore or salvage into it has not ended. If it was "
-                "killed, empty the directory and run it again", dir);
+                "killed, empty the directory and run it again",
+                dir);
 }
 
 static void write_file(const struct directory *d, const char *name, const char *text)
