@@ -444,6 +444,16 @@ class Cluster:
         for node in self.nodes[1:]:
             self.add(node)
         self.wait_writable()
+        self.wait_persisted()
+
+    def wait_persisted(self, seconds=30):
+        """Every node's log has what is committed by now: a write needs only a majority, and the scenario may kill any node next."""
+        end = time.monotonic() + seconds
+        committed = max(int(node.info("raft")["raft_commit_index"]) for node in self.nodes)
+        for node in self.nodes:
+            while int(node.info("raft")["raft_log_persisted_index"]) < committed:
+                assert time.monotonic() < end, "node %d lacks entry %d" % (node.number, committed)
+                time.sleep(0.01)
 
     def add(self, node, through=None, seconds=30):
         """The running, empty node becomes a member."""
