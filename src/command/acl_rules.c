@@ -733,9 +733,8 @@ static void put_in_parentheses(struct buf *rules, const struct acl_selector *s)
     put_selector(&own, s);
     buf_append_string(&text, "(resetchannels");
     for (reader_init(&r, buf_bytes(&own)); reader_left(&r) > 0;) {
-        const uint32_t size = reader_le32(&r);
         buf_append_u8(&text, ' ');
-        append_word(&text, reader_bytes(&r, size));
+        append_word(&text, reader_sized(&r));
     }
     buf_append_u8(&text, ')');
     put_rule(rules, "", buf_bytes(&text));

@@ -68,12 +68,6 @@ enum status config_add_user(struct config *c, const struct bytes *words, size_t 
     return right ? STATUS_OK : STATUS_INVALID;
 }
 
-static void add_word(struct buf *words, struct bytes word)
-{
-    buf_append_le32(words, (uint32_t)word.size);
-    buf_append_bytes(words, word);
-}
-
 /* As config_split(), but a quote is a character like any other. */
 static void split_at_blanks(struct bytes line, struct buf *words, size_t *count)
 {
@@ -82,7 +76,7 @@ static void split_at_blanks(struct bytes line, struct buf *words, size_t *count)
         if (i < line.size && bytes_data(line)[i] != ' ' && bytes_data(line)[i] != '\t')
             continue;
         if (i > begin) {
-            add_word(words, bytes_of(bytes_data(line) + begin, i - begin));
+            buf_append_sized(words, bytes_of(bytes_data(line) + begin, i - begin));
             (*count)++;
         }
         begin = i + 1;
@@ -129,9 +123,9 @@ void config_clear_users(struct config *c)
 
 void config_user_command(const struct config *c, size_t n, struct buf *words)
 {
-    add_word(words, BYTES("acl"));
-    add_word(words, BYTES("setuser"));
-    add_word(words, c->users[n]->name);
+    buf_append_sized(words, BYTES("acl"));
+    buf_append_sized(words, BYTES("setuser"));
+    buf_append_sized(words, c->users[n]->name);
     acl_user_rules(user_at(c, n), words);
 }
 
