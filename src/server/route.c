@@ -304,13 +304,12 @@ static void host_changed(void *context, const struct exec *x, const struct key_c
     struct server *s = context;
     if (change->event_class == EVENT_EXPIRED) {
         s->stats.expired_keys++; /* it was absent to all before */
-    } else if (change->event_class != EVENT_KEY_MISS) {
+    } else {
         s->stats.evicted_keys += change->event_class == EVENT_EVICTED;
         key_changes_note(&s->key_changes, change->db, change->key);
         count_change(&s->changes, x);
     }
-    if (change->event_class != EVENT_KEY_MISS)
-        feeds_changed(s, change);
+    feeds_changed(s, change);
     server_acl_silence(s);
     tracking_changed(s, x, change);
     events_changed(s, change);

@@ -376,8 +376,6 @@ void tracking_changed(struct server *s, const struct exec *x, const struct key_c
 {
     struct tracking *t = &s->tracking;
     const struct conn *by = x->client;
-    if (change->event_class == EVENT_KEY_MISS)
-        return;
     struct prefix_entry *entry = NULL;
     while ((entry = prefix_index_next(&t->prefixes, change->key, entry)) != NULL) {
         struct prefix *p = container_of(entry, struct prefix, entry);
