@@ -29,7 +29,6 @@ struct state_store {
     char dir[DISK_PATH_MAX]; /* .../state */
     char current[DISK_PATH_MAX];
     char incoming[DISK_PATH_MAX];
-    char checkpoint[DISK_PATH_MAX]; /* the last one made */
 };
 
 static enum status set_paths(struct state_store *s, const struct state_store_options *options,
@@ -290,16 +289,13 @@ static enum status checkpoint_path(const struct state_store *s, uint64_t id,
     return disk_join(path, s->dir, name, e);
 }
 
-enum status state_store_checkpoint(struct state_store *store, uint64_t id, const char **path,
-                                   struct error *e)
+enum status state_store_checkpoint(struct state_store *store, uint64_t id,
+                                   char path[static DISK_PATH_MAX], struct error *e)
 {
-    enum status status = checkpoint_path(store, id, store->checkpoint, e);
+    enum status status = checkpoint_path(store, id, path, e);
     if (status == STATUS_OK)
-        status = disk_remove(store->disk, store->checkpoint, e);
-    if (status == STATUS_OK)
-        status = kv_checkpoint(state_store_kv(store), store->checkpoint, e);
-    *path = store->checkpoint;
-    return status;
+        status = disk_remove(store->disk, path, e);
+    return status == STATUS_OK ? kv_checkpoint(state_store_kv(store), path, e) : status;
 }
 
 enum status state_store_drop_checkpoint(struct state_store *store, uint64_t id, struct error *e)

@@ -69,10 +69,10 @@ enum status state_store_inspect(struct state_store *store, struct kv **kv,
  * open it. */
 enum status state_store_install(struct state_store *store, struct error *e) MUST_CHECK;
 
-/* A frozen copy of the present state under dir/state/checkpoint-<id>; its path, borrowed until the
- * next checkpoint. Replaces one of the same id. Safe beside a thread that ingests. */
-enum status state_store_checkpoint(struct state_store *store, uint64_t id, const char **path,
-                                   struct error *e) MUST_CHECK;
+/* A frozen copy of the present state under dir/state/checkpoint-<id>, and its path. Replaces one
+ * of the same id. Safe beside a thread that ingests. */
+enum status state_store_checkpoint(struct state_store *store, uint64_t id,
+                                   char path[static DISK_PATH_MAX], struct error *e) MUST_CHECK;
 /* From any thread. */
 enum status state_store_drop_checkpoint(struct state_store *store, uint64_t id,
                                         struct error *e) MUST_CHECK;

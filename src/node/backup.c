@@ -97,12 +97,9 @@ static bool begins_copy(const struct log_entry *entry)
 static void checkpoint_work(struct job *job)
 {
     struct backup *b = of(job);
-    const char *path;
-    b->status = state_store_checkpoint(b->place.store, b->id, &path, &b->error);
+    b->status = state_store_checkpoint(b->place.store, b->id, b->path, &b->error);
     if (b->status != STATUS_OK)
         return;
-    CHECK(strlen(path) < sizeof(b->path));
-    memcpy(b->path, path, strlen(path) + 1);
     b->status = snapshot_look(&b->place, b->path, &b->about, &b->error);
     if (b->status == STATUS_OK)
         b->status = snapshot_list(&b->place, b->path, &b->files, &b->error);

@@ -30,14 +30,9 @@ static struct rdb_save *of(struct job *job)
 static void checkpoint_work(struct job *job)
 {
     struct rdb_save *r = of(job);
-    const char *path;
-    r->status = state_store_checkpoint(r->place.store, r->id, &path, &r->error);
+    r->status = state_store_checkpoint(r->place.store, r->id, r->checkpoint, &r->error);
     if (r->status == STATUS_OK)
         r->status = state_store_path(r->place.store, r->original, &r->error);
-    if (r->status != STATUS_OK)
-        return;
-    CHECK(strlen(path) < sizeof(r->checkpoint));
-    memcpy(r->checkpoint, path, strlen(path) + 1);
 }
 
 static bool is_wanted(void *context)

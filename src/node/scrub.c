@@ -75,10 +75,8 @@ static struct scrub *of(struct job *job)
 static void checkpoint_work(struct job *job)
 {
     struct scrub *s = of(job);
-    const char *path;
-    s->status = state_store_checkpoint(s->place.store, SCRUB_CHECKPOINT_ID, &path, &s->error);
-    if (s->status == STATUS_OK)
-        snprintf(s->checkpoint, sizeof(s->checkpoint), "%s", path);
+    s->status =
+        state_store_checkpoint(s->place.store, SCRUB_CHECKPOINT_ID, s->checkpoint, &s->error);
 }
 
 static bool keep_pace(void *context, uint64_t bytes)

@@ -38,12 +38,9 @@
 static void checkpoint_work(struct job *job)
 {
     struct snapshot_send *s = container_of(job, struct snapshot_send, job);
-    const char *path;
-    s->status = state_store_checkpoint(s->place.store, s->id, &path, &s->error);
+    s->status = state_store_checkpoint(s->place.store, s->id, s->path, &s->error);
     if (s->status != STATUS_OK)
         return;
-    CHECK(strlen(path) < sizeof(s->path));
-    memcpy(s->path, path, strlen(path) + 1);
     s->status = snapshot_look(&s->place, s->path, &s->about, &s->error);
     struct error e;
     if (s->status == STATUS_CORRUPT && !s->is_lone) { /* the files are the state's */

@@ -89,10 +89,10 @@ static void an_install_waits_for_entries_mailed_before_it(void **state)
 static void start_behind_a_snapshot(struct sw_world *w)
 {
     struct disk *disk = kv_mem_disk(w->disk);
-    const char *path;
+    char path[DISK_PATH_MAX];
     while (!shard_flush(w->shard))
         sw_settle(w);
-    assert_int_equal(state_store_checkpoint(w->store, 1, &path, NULL), STATUS_OK);
+    assert_int_equal(state_store_checkpoint(w->store, 1, path, NULL), STATUS_OK);
     assert_int_equal(disk_rename(disk, path, "node/snapshot", NULL), STATUS_OK);
     assert_int_equal(disk_remove(disk, "node/state/CURRENT", NULL), STATUS_OK);
     w->options.disk = disk;

@@ -86,9 +86,9 @@ static void copy_files(struct disk *disk, const char *from, const char *to)
 static struct state_store *store_with_incoming(const struct place *place)
 {
     struct state_store *store = open_store(place);
-    const char *path;
+    char path[DISK_PATH_MAX];
     MUST(put(state_store_kv(store), "new", error));
-    MUST(state_store_checkpoint(store, 7, &path, error));
+    MUST(state_store_checkpoint(store, 7, path, error));
     copy_files(place->disk, path, state_store_incoming(store));
     MUST(state_store_drop_checkpoint(store, 7, error));
     MUST(put(state_store_kv(store), "old", error));
@@ -143,9 +143,10 @@ static void a_checkpoint_outlives_an_install(enum place_kind kind)
     struct place place;
     place_open(&place, kind, 1);
     struct state_store *store = store_with_incoming(&place);
-    struct kv_options options = {.read_only = true};
+    char path[DISK_PATH_MAX];
+    const struct kv_options options = {.path = path, .read_only = true};
     struct kv *checkpoint;
-    MUST(state_store_checkpoint(store, 1, &options.path, error));
+    MUST(state_store_checkpoint(store, 1, path, error));
     MUST(state_store_install(store, error));
     MUST(kv_open(place.disk, &options, &checkpoint, error));
     assert_state(checkpoint, "old");
@@ -175,10 +176,10 @@ static void what_current_does_not_name_is_swept(enum place_kind kind)
     struct place place;
     place_open(&place, kind, 1);
     struct state_store *store = open_store(&place);
-    const char *path;
+    char path[DISK_PATH_MAX];
     MUST(put(state_store_kv(store), "here", error));
-    MUST(state_store_checkpoint(store, 1, &path, error));
-    MUST(state_store_checkpoint(store, 1, &path, error)); /* replaces the first */
+    MUST(state_store_checkpoint(store, 1, path, error));
+    MUST(state_store_checkpoint(store, 1, path, error)); /* replaces the first */
     MUST(disk_make_dir(place.disk, place_path(&place, "state/99"), error));
     MUST(disk_make_dir(place.disk, place_path(&place, "state/checkpoint-2.tmp"), error));
     state_store_close(store);
