@@ -78,7 +78,7 @@ static void export_state(struct rdb_save *r, struct kv *kv)
     cache_free(cache);
 }
 
-/* A bad block would end the process in the export, and a lone voter has nothing to gain by that. */
+/* A bad block would end the process in the export, which gains nothing for the only state. */
 static void read_all_rows(struct rdb_save *r, struct kv *kv)
 {
     struct buf next = {0};
@@ -239,7 +239,7 @@ void rdb_save_admin(struct consensus *c, struct admin *admin)
     r->admin = admin;
     r->reserve = c->o.disk_reserve;
     r->workers = c->o.workers;
-    r->is_lone = c->config.incoming.count <= 1;
+    r->is_lone = !snapshot_state_is_elsewhere(c, 0);
     r->bytes = r->keys = r->id = 0;
     r->status = STATUS_OK;
     r->flush_to = c->commit_index;

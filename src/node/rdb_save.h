@@ -37,7 +37,7 @@ struct rdb_save {
     uint64_t id, next_id; /* of the checkpoint; id 0: there is none */
     char checkpoint[DISK_PATH_MAX], part[DISK_PATH_MAX], file[DISK_PATH_MAX];
     char original[DISK_PATH_MAX]; /* the state whose files the checkpoint has */
-    bool is_lone;                 /* no other voter: damage does not cost it its state */
+    bool is_lone;                 /* no other state is known: damage does not cost it this one */
     uint64_t bytes, keys, applied_index;
     enum status status;
     struct error error;

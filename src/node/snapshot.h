@@ -116,6 +116,9 @@ void snapshot_send_turn(struct consensus *c);
 void snapshot_send_ack(struct consensus *c, raft_node from, const struct wire_snapshot_ack *ack);
 void snapshot_send_up(struct consensus *c, raft_node node); /* its data connection is new */
 void snapshot_send_close(struct consensus *c);
+/* Whether another voter is known to have a state from which this log goes on. except: to a leader,
+ * this one does not count; 0: all do. */
+bool snapshot_state_is_elsewhere(struct consensus *c, raft_node except);
 /* The transfer under way still needs the log from behind this index on; 0 = none does. */
 raft_index snapshot_send_pin(struct consensus *c, const struct raft_status *at);
 

@@ -142,15 +142,16 @@ static struct peer *next_peer(struct consensus *c)
     return NULL;
 }
 
-/* Whether another voter has told of a state from which this log goes on. */
-static bool state_is_elsewhere(struct consensus *c)
+bool snapshot_state_is_elsewhere(struct consensus *c, raft_node except)
 {
+    if (!is_leader(c))
+        return c->leader != 0; /* no node without a state is elected */
     struct raft_status at;
     raft_status(c->raft, &at);
     for (uint32_t i = 0; i < c->config.incoming.count; i++) {
         const raft_node node = c->config.incoming.node[i];
         const raft_index applied = pace_told_by(c, peer_find(c, node));
-        if (node != c->send.to && applied != 0 && applied + 1 >= at.first_index)
+        if (node != except && applied != 0 && applied + 1 >= at.first_index)
             return true;
     }
     return false;
@@ -171,7 +172,7 @@ static void start(struct consensus *c)
     s->heard_us = s->moved_us = c->now_us;
     s->offered_us = 0;
     s->ended = false;
-    s->is_lone = !state_is_elsewhere(c);
+    s->is_lone = !snapshot_state_is_elsewhere(c, s->to);
     s->log_bytes = c->compaction.log_bytes;
     s->chunk_max = c->o.snapshot_chunk_bytes;
     s->flush_to = c->commit_index;

@@ -6,6 +6,7 @@ import time
 
 from avow import ONE_LEADER, Client, Cluster, Node, ReplyError
 from disk_tests import SmallDisk, fill, needs_mounts, wait_written
+from shed_tests import refusal
 from shim import DELAY, FAIL, FAIL_ONCE, FLIP, FULL, HANG, LIE, READ, SYNC, WRITE, BadDisk, files_of, flip
 from snapshot_tests import OPTIONS as SMALL_LOGS
 from snapshot_tests import log_says, wait_for, write_much
@@ -415,6 +416,34 @@ def a_bad_block_fails_the_save_of_a_lone_voter_and_does_not_end_it():
         cluster.check_logs()
 
 
+def two_voters_with_cut_logs(cluster: Cluster) -> tuple[Node, Node]:
+    """The leader and the other."""
+    leader, laggard, gone = cluster.leader(), *cluster.followers()
+    write_much(leader, 4, random.Random(8))
+    for node in (leader, laggard):
+        node.call("DBSIZE")  # it has applied all
+        node.call("SAVE")
+        wait_for("the log was not cut", lambda: int(node.info("raft")["raft_log_first_index"]) > 1, 20)
+    assert leader.call("RAFT", "REMOVE", gone.info("raft")["raft_node_id"]) == b"OK"
+    return leader, laggard
+
+
+def a_bad_block_fails_the_save_of_the_only_voter_that_has_a_state() -> None:
+    def scenario(cluster: Cluster) -> None:
+        leader, laggard = two_voters_with_cut_logs(cluster)
+        laggard.kill()
+        shutil.rmtree(laggard.home + "/state")
+        laggard.disk.set(HANG, WRITE, "state/incoming")
+        laggard.start()
+        wait_for("no snapshot comes", lambda: laggard.disk.hits > 0, 20)
+        leader.call("DBSIZE")  # by its heartbeats the leader knows what the other has
+        path = max(files_of(leader, "state/1", ".sst"), key=os.path.getsize)
+        flip(path, os.path.getsize(path) * 3 // 4)
+        assert "checksum mismatch" in refusal(leader, "SAVE")
+        assert leader.running(), leader.log_tail()
+    with_bad_disks(scenario, options=("--log-keep", "1mb"))
+
+
 def unreadable_rows_end_the_node_and_it_goes_on_when_they_can_be_read():
     def scenario(cluster):
         chance = random.Random(4)
@@ -512,13 +541,7 @@ def a_node_whose_sync_hangs_outlasts_restarts_of_another():
 
 def a_leader_keeps_a_damaged_state_that_no_other_voter_has():
     def scenario(cluster):
-        leader, laggard, gone = cluster.leader(), *cluster.followers()
-        write_much(leader, 4, random.Random(8))
-        for node in (leader, laggard):
-            node.call("DBSIZE")  # it has applied all
-            node.call("SAVE")
-            wait_for("the log was not cut", lambda: int(node.info("raft")["raft_log_first_index"]) > 1, 20)
-        assert leader.call("RAFT", "REMOVE", gone.info("raft")["raft_node_id"]) == b"OK"
+        leader, laggard = two_voters_with_cut_logs(cluster)
         laggard.kill()
         shutil.rmtree(laggard.home + "/state")
         leader.disk.set(FLIP, READ, "state/checkpoint")
@@ -602,5 +625,5 @@ TESTS = [
     a_leader_that_finds_its_state_damaged_leaves_the_sending_to_another, a_snapshot_for_which_there_is_no_room_waits_for_it,
     a_leader_with_a_bad_block_that_nobody_reads_hands_over, a_leader_that_cannot_read_its_checkpoints_hands_over,
     a_node_whose_sync_hangs_outlasts_restarts_of_another,
-    a_leader_keeps_a_damaged_state_that_no_other_voter_has,
+    a_leader_keeps_a_damaged_state_that_no_other_voter_has, a_bad_block_fails_the_save_of_the_only_voter_that_has_a_state,
 ]
