@@ -15,6 +15,7 @@
 
 #define CURRENT_NAME "CURRENT"
 #define INCOMING_NAME "incoming"
+#define ASIDE_NAME "damaged-generations"
 #define CHECKPOINT_PREFIX "checkpoint-"
 #define HASH_KEY_PATH STATE_DIR "/HASH-KEY"
 #define CURRENT_BYTES_MAX 32
@@ -348,6 +349,8 @@ enum status state_store_discard(const struct state_store_options *options, struc
     struct buf names = {0};
     enum status status = set_paths(&s, options, e);
     if (status == STATUS_OK)
+        status = state_store_drop_aside(&s, e);
+    if (status == STATUS_OK)
         status = disk_remove(s.disk, s.current, e);
     if (status == STATUS_OK)
         status = disk_list(s.disk, s.dir, &names, e);
@@ -355,4 +358,44 @@ enum status state_store_discard(const struct state_store_options *options, struc
         status = sweep(&s, &names, e);
     buf_clear(&names);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* What is there already stays: since it came there, the node has had only an empty state. */
+static enum status move_aside(struct state_store *s, const char *aside, const char *name,
+                              struct error *e)
+{
+    char from[DISK_PATH_MAX], to[DISK_PATH_MAX];
+    bool is_there = false;
+    enum status status = disk_join(from, s->dir, name, e);
+    if (status == STATUS_OK)
+        status = disk_join(to, aside, name, e);
+    if (status == STATUS_OK)
+        status = disk_make_dir(s->disk, aside, e);
+    if (status == STATUS_OK)
+        status = disk_exists(s->disk, aside, name, &is_there, e);
+    if (status != STATUS_OK)
+        return status;
+    return is_there ? disk_remove(s->disk, from, e) : disk_rename(s->disk, from, to, e);
+}
+
+enum status state_store_set_aside(const struct state_store_options *options, struct error *e)
+{
+    struct state_store s = {.disk = options->disk};
+    char aside[DISK_PATH_MAX];
+    struct buf names = {0};
+    enum status status = set_paths(&s, options, e);
+    if (status == STATUS_OK)
+        status = disk_join(aside, s.dir, ASIDE_NAME, e);
+    if (status == STATUS_OK)
+        status = disk_list(s.disk, s.dir, &names, e);
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);)
+        if (generation_named(name) != 0 || strcmp(name, CURRENT_NAME) == 0)
+            status = move_aside(&s, aside, name, e);
+    buf_clear(&names);
+    return status;
+}
+
+enum status state_store_drop_aside(const struct state_store *store, struct error *e)
+{
+    return disk_remove_in(store->disk, store->dir, ASIDE_NAME, e);
 }

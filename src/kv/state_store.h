@@ -6,6 +6,7 @@
  *   dir/state/3/             the generation in use
  *   dir/state/incoming/      a snapshot on its way in, not yet believed
  *   dir/state/checkpoint-7/  hard links, while a snapshot is sent
+ *   dir/state/damaged-generations/  CURRENT and what it named, until a peer offers a snapshot
  *
  * CURRENT always points at a whole generation, or there is none and the state is empty. Other
  * generations, incoming and checkpoints are swept away by state_store_open(). Files of other names
@@ -28,7 +29,7 @@ struct state_store;
 
 /* What the node's log says of its state. */
 enum state_expected {
-    STATE_ANY,       /* log or peers can rebuild it */
+    STATE_ANY,       /* the log can rebuild it, or it was set aside */
     STATE_ONLY_COPY, /* without CURRENT it is STATUS_CORRUPT, and nothing is swept */
     STATE_EMPTY,     /* the log has no identity: data is STATUS_INVALID, and nothing is swept */
 };
@@ -87,8 +88,14 @@ enum status state_hash_key_read(struct disk *disk, const char *dir, uint8_t key[
 enum status state_hash_key_write(struct disk *disk, const char *dir,
                                  const uint8_t key[SIPHASH_KEY_SIZE], struct error *e) MUST_CHECK;
 
-/* Removes every generation and CURRENT of a store that is not open; incoming too. */
+/* Removes every generation and CURRENT of a store that is not open; incoming, and what was set
+ * aside, too. */
 enum status state_store_discard(const struct state_store_options *options,
                                 struct error *e) MUST_CHECK;
+/* Instead, for a state that may be the last one: they move to damaged-generations. Then open it
+ * with STATE_ANY. */
+enum status state_store_set_aside(const struct state_store_options *options,
+                                  struct error *e) MUST_CHECK;
+enum status state_store_drop_aside(const struct state_store *store, struct error *e) MUST_CHECK;
 
 #endif

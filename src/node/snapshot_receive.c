@@ -38,7 +38,9 @@ static void prepare_work(struct job *job)
 {
     struct snapshot_receive *r = container_of(job, struct snapshot_receive, job);
     const char *incoming = state_store_incoming(r->place.store);
-    r->status = disk_remove(r->place.disk, incoming, &r->error);
+    r->status = state_store_drop_aside(r->place.store, &r->error); /* the sender has a state */
+    if (r->status == STATUS_OK)
+        r->status = disk_remove(r->place.disk, incoming, &r->error);
     if (r->status == STATUS_OK)
         r->status = disk_make_dir(r->place.disk, incoming, &r->error);
     uint64_t free_bytes = 0;

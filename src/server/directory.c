@@ -168,14 +168,14 @@ static enum state_expected expected_state(const struct log_recovered *recovered)
 {
     if (recovered->identity.node_id == 0)
         return STATE_EMPTY;
-    const bool can_rebuild = recovered->base_index == 0 || consensus_state_is_elsewhere(recovered);
-    return can_rebuild ? STATE_ANY : STATE_ONLY_COPY;
+    return recovered->base_index == 0 ? STATE_ANY : STATE_ONLY_COPY;
 }
 
 /* A damaged state goes, the log stays (§6.4): replayed from its beginning, or else a snapshot of
- * another member makes the state anew. */
+ * another member makes the state anew. Whether one has a state is not known here: until one offers
+ * it, ours is only set aside. */
 static enum status open_state(struct directory *d, const struct state_store_options *state,
-                              struct error *e)
+                              bool has_other_voters, struct error *e)
 {
     enum status status = state_store_open(state, &d->state, e);
     if (status != STATUS_CORRUPT)
@@ -183,7 +183,7 @@ static enum status open_state(struct directory *d, const struct state_store_opti
     const struct error cause = *e;
     if (state->expected == STATE_EMPTY)
         return fail(e, status, "%.320s. The log is empty: remove the state too", cause.text);
-    if (state->expected == STATE_ONLY_COPY)
+    if (state->expected == STATE_ONLY_COPY && !has_other_voters)
         return fail(e, status,
                     "%.320s. No other member has the state: look at it with"
                     " avow-check, or restore a backup",
@@ -192,8 +192,11 @@ static enum status open_state(struct directory *d, const struct state_store_opti
               "the state is damaged and dropped, log and votes are sound: it is made"
               " anew",
               "error=\"%s\"", cause.text);
-    status = state_store_discard(state, e);
-    return status == STATUS_OK ? state_store_open(state, &d->state, e) : status;
+    status = state->expected == STATE_ANY ? state_store_discard(state, e)
+                                          : state_store_set_aside(state, e);
+    struct state_store_options anew = *state;
+    anew.expected = STATE_ANY;
+    return status == STATUS_OK ? state_store_open(&anew, &d->state, e) : status;
 }
 
 void directory_keep_hash_key(const struct directory *d, const struct log_identity *identity)
@@ -249,7 +252,7 @@ static enum status open_stores(struct directory *d, const struct node_options *o
         .hold_below_bytes = shard_compaction_room((uint64_t)config->disk_reserve, UINT64_MAX),
         .block_cache_bytes = directory_block_cache_bytes(d),
         .expected = expected_state(recovered)};
-    return open_state(d, &state, e);
+    return open_state(d, &state, consensus_state_is_elsewhere(recovered), e);
 }
 
 size_t directory_block_cache_bytes(const struct directory *d)

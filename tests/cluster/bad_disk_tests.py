@@ -444,6 +444,41 @@ def a_bad_block_fails_the_save_of_the_only_voter_that_has_a_state() -> None:
     with_bad_disks(scenario, options=("--log-keep", "1mb"))
 
 
+def a_damaged_state_stays_until_another_voter_offers_one() -> None:
+    """The other voter has lost its own. The damage is a wrong reading that does not come again."""
+    def start_damaged(node: Node) -> None:
+        with open(node.home + "/state/1/DAMAGED", "w") as f:
+            f.write("block checksum mismatch")
+        node.start()
+        node.info("raft")  # it listens before it opens its state
+
+    def scenario(cluster: Cluster) -> None:
+        last, other = two_voters_with_cut_logs(cluster)
+        state, aside = last.home + "/state/", last.home + "/state/damaged-generations/"
+        last.kill()
+        other.kill()
+        shutil.rmtree(other.home + "/state")
+        tables = files_of(last, "state/1", ".sst")
+        for _ in range(2):  # the second time it is the empty state
+            start_damaged(last)
+            last.kill()
+        shutil.rmtree(state + "1")
+        for name in ("1", "CURRENT"):
+            os.rename(aside + name, state + name)
+        assert files_of(last, "state/1", ".sst") == tables
+        os.unlink(state + "1/DAMAGED")
+        for node in (last, other):
+            node.start()
+        wait_for("no snapshot came", lambda: log_says(other, "a snapshot was installed"), 30)
+        cluster.wait_ready(other)
+        last.kill()
+        start_damaged(last)
+        cluster.wait_ready(last)
+        assert last.call("GET", "formed") == b"1"
+        assert not os.path.exists(aside)
+    with_bad_disks(scenario, options=("--log-keep", "1mb"))
+
+
 def unreadable_rows_end_the_node_and_it_goes_on_when_they_can_be_read():
     def scenario(cluster):
         chance = random.Random(4)
@@ -626,4 +661,5 @@ TESTS = [
     a_leader_with_a_bad_block_that_nobody_reads_hands_over, a_leader_that_cannot_read_its_checkpoints_hands_over,
     a_node_whose_sync_hangs_outlasts_restarts_of_another,
     a_leader_keeps_a_damaged_state_that_no_other_voter_has, a_bad_block_fails_the_save_of_the_only_voter_that_has_a_state,
+    a_damaged_state_stays_until_another_voter_offers_one,
 ]
