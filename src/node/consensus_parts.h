@@ -94,6 +94,7 @@ struct peer {
     uint64_t snapshot_after_us;  /* not before, then */
     struct peer_build build;     /* while its control connection is up */
     uint64_t heard_us;           /* 0 = never */
+    uint64_t up_us;              /* when its control connection came up last */
     uint64_t guest_us;           /* since when it is known to be removed */
     uint64_t empty_us;           /* when an empty node answered in its place; 0 = never */
     uint64_t lost_us;            /* when its connection broke last; 0 = never */

@@ -2,6 +2,19 @@
 
 #include "node/consensus_internal.h"
 
+#define SILENT_US (5 * SECOND_US) /* each node says something to each every 2 s (pubsub_relay.c), */
+#define PROBING_LEVEL 21          /* if its build knows this feature level */
+
+/* The system keeps up the connections of a process that hangs. Our leader is left to elections. */
+static bool is_alive(const struct consensus *c, const struct peer *p)
+{
+    if (p == NULL || !p->up[CHANNEL_CONTROL])
+        return false;
+    if (p->node == c->leader || (!is_leader(c) && p->build.level < PROBING_LEVEL))
+        return true;
+    return c->now_us - MAX(p->heard_us, p->up_us) < SILENT_US;
+}
+
 /* Followers say nothing to each other for long. Between them a connection that stands is contact:
  * its keep-alives are answered. */
 static uint64_t last_contact_ms(const struct consensus *c, raft_node node)
@@ -36,6 +49,7 @@ static void fill_members(struct consensus *c, struct consensus_status *status)
             m->address = *address;
         const struct peer *p = peer_find(c, node);
         m->is_connected = node == c->identity.node_id || (p != NULL && p->up[CHANNEL_CONTROL]);
+        m->is_alive = node == c->identity.node_id || is_alive(c, p);
         m->is_outlived = lives_refuses(c, node);
         if (node == c->identity.node_id) {
             m->build.level = c->o.level_max;

@@ -606,6 +606,8 @@ void consensus_peer_event(struct consensus *c, uint64_t node, enum peer_channel 
     switch (event) {
     case PEER_UP:
         p->up[channel] = true;
+        if (channel == CHANNEL_CONTROL)
+            p->up_us = c->now_us;
         lives_say(c, node, channel);
         if (channel == CHANNEL_CONTROL && p->up[CHANNEL_DATA]) /* now we know what it runs */
             lives_say(c, node, CHANNEL_DATA);

@@ -26,7 +26,7 @@ uint32_t cluster_nodes(const struct server *s, struct cluster_node to[static RAF
     const uint64_t leader = has_leader ? s->status.leader : self;
     for (uint32_t i = 0; i < status->member_count; i++) {
         const struct member *m = &status->members[i];
-        if (m->node != self && !m->is_connected)
+        if (!m->is_alive && m->node != leader)
             continue;
         struct cluster_node *n = &to[count++];
         *n = (struct cluster_node){.node = m->node,

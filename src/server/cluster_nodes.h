@@ -16,7 +16,7 @@ struct cluster_node {
     bool is_leader, is_self;
 };
 
-/* Those that can be reached, the leader first. Before there is one, this node counts as it: it
+/* Those that are alive, the leader first. Before there is one, this node counts as it: it
  * takes commands, and they wait. By server.consensus. */
 uint32_t cluster_nodes(const struct server *s, struct cluster_node to[static RAFT_NODES_MAX]);
 

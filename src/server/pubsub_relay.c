@@ -95,7 +95,8 @@ void pubsub_tell(struct server *s)
 }
 
 /* A receiver sees that a frame was lost only by the number of the next one. So there always is a
- * next one: the count of the channel with the empty name, which every version understands. */
+ * next one: the count of the channel with the empty name, which every version understands. It also
+ * tells other followers that this one does not hang (consensus_status.c). */
 static void probe(struct server *s)
 {
     if (s->shard == NULL || !shard_relays(s->shard) || s->now_us < s->pubsub.probe_us)

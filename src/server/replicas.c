@@ -51,7 +51,7 @@ uint32_t replicas_of(const struct server *s, struct replica to[static RAFT_NODES
     uint32_t count = 0;
     for (uint32_t i = 0; i < status->member_count; i++) {
         const struct member *m = &status->members[i];
-        if (m->node == node_id(s->node) || !m->is_connected)
+        if (m->node == node_id(s->node) || !m->is_alive)
             continue;
         const uint64_t last_ms = status->last_contact_ms[i];
         to[count++] = (struct replica){.host = m->address.host, .port = member_client_port(s, m),

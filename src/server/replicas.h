@@ -19,7 +19,7 @@ uint16_t member_client_port(const struct server *s, const struct member *m);
 uint16_t member_port_for(const struct conn *c, const struct member *m);
 /* The same for any client with, or without, TLS. */
 uint16_t member_port(const struct server *s, const struct member *m, bool over_tls);
-/* Those that this node is connected to, by server.consensus. */
+/* Those that are alive, by server.consensus. */
 uint32_t replicas_of(const struct server *s, struct replica to[static RAFT_NODES_MAX]);
 
 #endif

@@ -1,11 +1,12 @@
 """discovery_tests.py -- the addresses that clients of Redis Cluster and of Sentinel are given are those of the nodes."""
 from __future__ import annotations
 
+import contextlib
 import logging
 import re
 from typing import Any
 
-from avow import ONE_LEADER, Client, Cluster, Node, Skipped, free_ports, redis_py
+from avow import ONE_LEADER, Client, Cluster, Node, ReplyError, Skipped, free_ports, redis_py
 from backup_tests import backup, check
 from io_threads_tests import client_over, connects
 from settings_tests import forwarded
@@ -126,6 +127,34 @@ def a_node_that_is_cut_off_or_removed_draws_no_clients() -> None:
         others[0].call("RAFT", "REMOVE", 1)
         wait_for("it does not learn of its removal", lambda: first.info("raft")["raft_service"] == "removed")
         check_clients()
+
+
+def listed_ports(node: Node) -> list[set[int]]:
+    """By each command that lists nodes."""
+    shard, = node.call("CLUSTER", "SHARDS")
+    others = [{int(told[b"port"]) for told in sentinel_list(node, "SENTINELS")}, {int(told[1]) for told in node.call("ROLE")[2]}]
+    return [ports_in(node.call("CLUSTER", "NODES").decode()), {told[1] for told in node.call("CLUSTER", "SLOTS")[0][2:]},
+            {told[3] for told in shard[3]}, *(ports | {node.port} for ports in others),
+            {int(told[b"port"]) for told in sentinel_list(node, "REPLICAS") + sentinel_list(node, "MASTERS")}]
+
+
+def a_follower_that_hangs_is_not_listed() -> None:
+    """Of four, so that two followers are left that have nothing to say to each other."""
+    def wait_listed(nodes: list[Node]) -> None:
+        def are_listed() -> bool:
+            with contextlib.suppress(ReplyError):  # an election
+                return all(ports == {node.port for node in nodes} for asked in nodes for ports in listed_ports(asked))
+            return False
+        wait_for("the lists are not those of the nodes that run", are_listed, 30)
+
+    with Cluster(4, namespaces=False, options=["--cluster-enabled", "yes"]) as cluster:
+        cluster.form()
+        hanging, *others = *cluster.followers(), cluster.leader()
+        wait_listed(cluster.nodes)
+        hanging.pause()
+        wait_listed(others)
+        hanging.resume()
+        wait_listed(cluster.nodes)
 
 
 def a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next() -> None:
@@ -261,4 +290,4 @@ TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_add
          an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password,
          a_sentinel_client_with_a_password_passes_over_a_node_that_sheds,
          a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is,
-         a_switch_is_told_over_tls_with_the_ports_of_tls, cluster_forget_takes_the_id_of_a_node]
+         a_switch_is_told_over_tls_with_the_ports_of_tls, cluster_forget_takes_the_id_of_a_node, a_follower_that_hangs_is_not_listed]
