@@ -4,11 +4,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "import/sidecar.h"
@@ -91,33 +93,70 @@ static const char *reason(void)
     return text == NULL ? strerror(errno) : text;
 }
 
-static int give_secret(char *to, int size, int writes, void *secret)
+struct secret {
+    const char *text; /* NULL: none */
+    bool was_wanted;
+};
+
+static int give_secret(char *to, int size, int writes, void *context)
 {
     (void)writes;
-    const size_t length = secret == NULL ? 0 : strlen(secret);
+    struct secret *secret = context;
+    const size_t length = secret->text == NULL ? 0 : strlen(secret->text);
+    secret->was_wanted = true;
     if (length == 0 || length > (size_t)size)
         return -1;
-    memcpy(to, secret, length);
+    memcpy(to, secret->text, length);
     return (int)length;
+}
+
+/* OpenSSL has refused the file. For much of what can be wrong it has one word: "unsupported". */
+static enum status bad_file(const char *what, const char *path, struct error *e)
+{
+    const char *why = reason();
+    struct stat about;
+    if (stat(path, &about) != 0 || access(path, R_OK) != 0)
+        return fail(e, STATUS_INVALID, "%s %s: %s", what, path, strerror(errno));
+    if (S_ISDIR(about.st_mode))
+        return fail(e, STATUS_INVALID, "%s %s: is a directory", what, path);
+    if (S_ISREG(about.st_mode) && about.st_size == 0)
+        return fail(e, STATUS_INVALID, "%s %s: the file is empty", what, path);
+    return fail(e, STATUS_INVALID, "%s %s: none in PEM form that can be used: %s", what, path, why);
+}
+
+static enum status use_key(SSL_CTX *context, const struct tunnel_options *o, struct error *e)
+{
+    struct secret secret = {.text = o->key_secret};
+    BIO *file = BIO_new_file(o->key_file, "r");
+    EVP_PKEY *key = file == NULL ? NULL : PEM_read_bio_PrivateKey(file, NULL, give_secret, &secret);
+    BIO_free(file);
+    if (key == NULL && secret.was_wanted)
+        return fail(e, STATUS_INVALID, "key %s: it is encrypted, and the passphrase is %s",
+                    o->key_file, secret.text == NULL ? "not known" : "wrong");
+    if (key == NULL)
+        return bad_file("key", o->key_file, e);
+    /* One of another algorithm is taken, and the certificate is then never shown. */
+    const bool fits = SSL_CTX_use_PrivateKey(context, key) == 1 &&
+                      (o->cert_file == NULL || SSL_CTX_check_private_key(context) == 1);
+    EVP_PKEY_free(key);
+    return fits ? STATUS_OK
+                : fail(e, STATUS_INVALID, "key %s: not that of the certificate", o->key_file);
 }
 
 static enum status use_files(SSL_CTX *context, const struct tunnel_options *o, struct error *e)
 {
-    const char *authorities = o->ca_file != NULL ? o->ca_file : o->ca_directory;
-    const int has_authorities =
-        authorities == NULL ? SSL_CTX_set_default_verify_paths(context)
-                            : SSL_CTX_load_verify_locations(context, o->ca_file, o->ca_directory);
-    if (has_authorities != 1)
-        return fail(e, STATUS_INVALID, "certificates of authorities %s: %s",
-                    authorities == NULL ? "" : authorities, reason());
+    ERR_clear_error();
+    if (o->ca_file != NULL && SSL_CTX_load_verify_file(context, o->ca_file) != 1)
+        return bad_file("certificates of authorities", o->ca_file, e);
+    if (o->ca_directory != NULL && SSL_CTX_load_verify_dir(context, o->ca_directory) != 1)
+        return fail(e, STATUS_INVALID, "certificates of authorities %s: %s", o->ca_directory,
+                    reason());
+    if (o->ca_file == NULL && o->ca_directory == NULL &&
+        SSL_CTX_set_default_verify_paths(context) != 1)
+        return fail(e, STATUS_INVALID, "the system's authorities: %s", reason());
     if (o->cert_file != NULL && SSL_CTX_use_certificate_chain_file(context, o->cert_file) != 1)
-        return fail(e, STATUS_INVALID, "certificate %s: %s", o->cert_file, reason());
-    SSL_CTX_set_default_passwd_cb(context, give_secret); /* nobody is asked at a terminal */
-    SSL_CTX_set_default_passwd_cb_userdata(context, (void *)o->key_secret);
-    if (o->key_file != NULL &&
-        SSL_CTX_use_PrivateKey_file(context, o->key_file, SSL_FILETYPE_PEM) != 1)
-        return fail(e, STATUS_INVALID, "key %s: %s", o->key_file, reason());
-    return STATUS_OK;
+        return bad_file("certificate", o->cert_file, e);
+    return o->key_file == NULL ? STATUS_OK : use_key(context, o, e);
 }
 
 static enum status shake_hands(SSL *tls, const struct tunnel_options *o, const char *host, int fd,

@@ -312,6 +312,36 @@ def data_is_copied_over_tls_and_followed() -> None:
     with_node(scenario)
 
 
+def the_importer_names_what_is_wrong_with_a_file() -> None:
+    def scenario(cluster: Cluster, secure: Secure, directory: str) -> None:
+        secure.node.call("SET", "k", "v")
+        secure.node.call("SAVE")
+        good = {"--cacert": secure.ca, "--cert": directory + "/client.crt", "--key": directory + "/client.key"}
+        other = directory + "/other"
+
+        def run_with(option: str, path: str, status: int = 1) -> str:
+            words = [word for pair in {**good, option: path}.items() for word in pair]
+            return run_import(secure.node.home + "/dump.rdb", "--to", "rediss://%s:%d" % (secure.node.host, secure.port),
+                              "--replace", *words, status=status)
+
+        for option, path in good.items():
+            with open(path, "rb") as f:
+                pem = f.read()
+            for content, status, words in ((b"\xef\xbb\xbf" + pem.replace(b"\n", b"\r\n"), 0, " 0 differ"),
+                                           (b"", 1, "other: the file is empty"), (b"text", 1, "other: none in PEM form")):
+                with open(other, "wb") as f:
+                    f.write(content)
+                assert words in run_with(option, other, status), (option, words)
+            assert "is a directory" in run_with(option, directory)
+            assert "No such file" in run_with(option, directory + "/none")
+        for making, words in ((["pkey", "-in", good["--key"], "-aes256", "-passout", "pass:secret"], "it is encrypted"),
+                              (["genpkey", "-algorithm", "ed25519"], "not that of the certificate")):
+            subprocess.run(["openssl", *making, "-out", other], check=True)
+            assert words in run_with("--key", other)
+
+    with_node(scenario)
+
+
 def plain_text_and_tls_on_each_other_s_port_end() -> None:
     def scenario(cluster: Cluster, secure: Secure, directory: str) -> None:
         plain = Client((secure.node.host, secure.port), 20)
@@ -476,6 +506,7 @@ TESTS = [
     tls_between_nodes_is_switched_on_under_load,
     http_is_served_in_tls,
     data_is_copied_over_tls_and_followed,
+         the_importer_names_what_is_wrong_with_a_file,
     a_cluster_follows_and_moves_keys_over_tls,
     plain_text_and_tls_on_each_other_s_port_end,
     any_bytes_before_a_handshake_is_over_end,
