@@ -5,7 +5,7 @@ dist_example_DATA = %D%/avow.conf %D%/haproxy.cfg
 monitoringdir = $(exampledir)/monitoring
 dist_monitoring_DATA = %D%/monitoring/prometheus.yml %D%/monitoring/avow-alerts.yml \
 	%D%/monitoring/avow-grafana.json
-EXTRA_DIST += %D%/monitoring/avow-alerts-test.yml
+EXTRA_DIST += %D%/monitoring/avow-alerts-test.yml %D%/monitoring/avow-alerts-weeks-test.yml
 kubernetesdir = $(exampledir)/kubernetes
 dist_kubernetes_DATA = %D%/kubernetes/avow.yaml
 EXTRA_DIST += Dockerfile .dockerignore compose.yaml %D%/avow-container
