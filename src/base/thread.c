@@ -14,7 +14,7 @@
 /* As the main thread has it: scripts run in others, too. Without a limit glibc would give 2 MiB. */
 #define STACK_BYTES_MIN ((size_t)8 << 20)
 
-static int try_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context)
+int thread_try_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context)
 {
     pthread_attr_t attributes;
     size_t stack_bytes = 0;
@@ -39,7 +39,7 @@ static int try_start(pthread_t *thread, const char *name, void *(*run)(void *), 
 
 void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context)
 {
-    const int outcome = try_start(thread, name, run, context);
+    const int outcome = thread_try_start(thread, name, run, context);
     if (outcome != 0)
         panic("cannot start the thread %s: %s", name, strerror(outcome));
 }
@@ -47,7 +47,7 @@ void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), voi
 int thread_start_detached(const char *name, void *(*run)(void *), void *context)
 {
     pthread_t thread;
-    const int outcome = try_start(&thread, name, run, context);
+    const int outcome = thread_try_start(&thread, name, run, context);
     if (outcome == 0)
         pthread_detach(thread);
     return outcome;

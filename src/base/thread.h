@@ -8,9 +8,11 @@
 #include <stdint.h>
 
 /* run(context) in a thread of that name (15 bytes at most). Signals, but for faults, do not come
- * there: they are for the thread that waits for them. Panics when there can be no more threads. */
+ * there: they are for the thread that waits for them. 0, or an errno. */
+int thread_try_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context);
+/* Panics instead: only while the process starts. */
 void thread_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context);
-/* One that nobody joins, and without which the process can go on: 0, or an errno. */
+/* One that nobody joins: 0, or an errno. */
 int thread_start_detached(const char *name, void *(*run)(void *), void *context);
 
 /* Lets the main thread's stack grow as far as the others'. false: the hard limit is lower. */

@@ -54,6 +54,9 @@ uint32_t rocks_crc32c(uint32_t crc, const char *data, size_t size)
 static void set_common_options(rocksdb_options_t *o)
 {
     rocksdb_options_set_max_background_jobs(o, BACKGROUND_JOBS);
+    /* Else each open starts 15 threads, and ends the process if it cannot. With a limit of open
+     * files they would have 16 files to share. */
+    rocksdb_options_set_max_file_opening_threads(o, 1);
     rocksdb_options_set_paranoid_checks(o, 1);
     rocksdb_options_set_info_log_level(o, INFO_LOG_FATAL);
     rocksdb_options_set_max_log_file_size(o, INFO_LOG_BYTES);

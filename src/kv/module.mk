@@ -63,6 +63,7 @@ tests_unit_test_kv_windows_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_trash_SOURCES = tests/unit/test_trash.c tests/unit/kv_place.h
 tests_unit_test_trash_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_trash_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=thread_try_start
 tests_unit_test_trash_LDADD = $(KV_TEST_LIBS)
 
 # Not part of "make all" or "make check": make utils/bench/log_bench utils/bench/load

@@ -142,8 +142,10 @@ void trash_empty(struct trash *t)
     if (!t->has_new)
         return;
     t->has_new = false;
-    if (!t->has_thread)
-        thread_start(&t->thread, "trash", run, t);
-    t->has_thread = true;
-    tell(t, &t->is_due);
+    t->has_thread = t->has_thread || thread_try_start(&t->thread, "trash", run, t) == 0;
+    struct error e;
+    if (t->has_thread)
+        tell(t, &t->is_due);
+    else if (disk_remove(t->disk, t->dir, &e) != STATUS_OK)
+        log_warn("kv", "dead files stay for now", "error=\"%s\"", e.text);
 }

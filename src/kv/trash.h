@@ -22,7 +22,8 @@ void trash_free(struct trash *t);
  * is freed at once by whoever deletes it, which is no harm. By one thread, as trash_empty(). */
 void trash_put(struct trash *t, const char *dir, const char *name);
 
-/* Starts to remove what was put, each file once it has no other name, and returns. */
+/* Starts to remove what was put, each file once it has no other name, and returns. If the system
+ * allows no thread for that, it removes all at once. */
 void trash_empty(struct trash *t);
 
 #endif

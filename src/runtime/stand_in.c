@@ -1,5 +1,6 @@
 #include "runtime/stand_in.h"
 
+#include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -54,8 +55,14 @@ struct stand_in *stand_in_start(const struct stand_in_options *options)
     s->options = *options;
     pthread_mutex_init(&s->taken, NULL);
     pthread_mutex_lock(&s->taken);
-    thread_start(&s->thread, options->name, run, s);
-    return s;
+    const int outcome = thread_try_start(&s->thread, options->name, run, s);
+    if (outcome == 0)
+        return s;
+    pthread_mutex_unlock(&s->taken);
+    pthread_mutex_destroy(&s->taken);
+    free(s);
+    errno = outcome;
+    return NULL;
 }
 
 void stand_in_stop(struct stand_in *s)

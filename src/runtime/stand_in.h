@@ -24,7 +24,8 @@ struct stand_in_options {
     int nice;             /* as urgent_thread() takes it; 0: as all others */
 };
 
-/* The main thread has taken the loop when it returns: no turn runs before stand_in_give(). */
+/* The main thread has taken the loop when it returns: no turn runs before stand_in_give().
+ * NULL, and errno: the system allows no more threads. */
 struct stand_in *stand_in_start(const struct stand_in_options *options);
 void stand_in_stop(struct stand_in *s); /* by the main thread, which has not taken the loop */
 

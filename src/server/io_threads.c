@@ -20,6 +20,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/panic.h"
 #include "base/queue.h"
 #include "base/thread.h"
@@ -117,6 +118,7 @@ struct io_threads {
     io_tell *tell;
     struct io_thread *threads[IO_THREADS_MAX];
     size_t started;
+    size_t asked;               /* of io_threads_set() */
     size_t wanted;              /* that may take connections */
     size_t active;              /* of them: that do */
     uint64_t cpu_us, looked_us; /* of all, at the last look */
@@ -380,24 +382,42 @@ static void *run(void *context)
 
 /* --- the data loop: threads ------------------------------------------------------------------- */
 
-static struct io_thread *start(struct io_threads *io, size_t number)
+static void free_thread(struct io_thread *t)
+{
+    CHECK(t->figures.clients == 0);
+    channel_clear(&t->orders);
+    channel_clear(&t->news);
+    free(t->giving.of);
+    free(t->telling.of);
+    if (t->poll_fd >= 0)
+        close(t->poll_fd);
+    if (t->wake_fd >= 0)
+        close(t->wake_fd);
+    free(t);
+}
+
+/* One more: 0, or an errno. */
+static int start(struct io_threads *io)
 {
     struct io_thread *t = xcalloc(1, sizeof(*t));
     char name[16];
     t->all = io;
-    t->number = number;
-    t->poll_fd = epoll_create1(EPOLL_CLOEXEC);
-    t->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    struct epoll_event event = {.events = EPOLLIN | EPOLLET};
-    if (t->poll_fd < 0 || t->wake_fd < 0 ||
-        epoll_ctl(t->poll_fd, EPOLL_CTL_ADD, t->wake_fd, &event) != 0)
-        panic("cannot make an I/O thread: %s", strerror(errno));
+    t->number = io->started + 1;
     pthread_mutex_init(&t->orders.lock, NULL);
     pthread_mutex_init(&t->news.lock, NULL);
     queue_init(&t->lingering);
-    snprintf(name, sizeof(name), "io_thd_%hu", (unsigned short)number);
-    thread_start(&t->thread, name, run, t);
-    return t;
+    snprintf(name, sizeof(name), "io_thd_%hu", (unsigned short)t->number);
+    t->poll_fd = epoll_create1(EPOLL_CLOEXEC);
+    t->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET};
+    const bool can_wait = t->poll_fd >= 0 && t->wake_fd >= 0 &&
+                          epoll_ctl(t->poll_fd, EPOLL_CTL_ADD, t->wake_fd, &event) == 0;
+    const int outcome = can_wait ? thread_try_start(&t->thread, name, run, t) : errno;
+    if (outcome == 0)
+        io->threads[io->started++] = t;
+    else
+        free_thread(t);
+    return outcome;
 }
 
 static void wake(struct io_thread *t)
@@ -405,6 +425,16 @@ static void wake(struct io_thread *t)
     const uint64_t one = 1;
     if (write(t->wake_fd, &one, sizeof(one)) < 0)
         return; /* the counter is full: it is awake */
+}
+
+static void end_from(struct io_threads *io, size_t first)
+{
+    for (size_t i = first; i < io->started; i++) {
+        atomic_store(&io->threads[i]->ends, true);
+        wake(io->threads[i]);
+    }
+    for (size_t i = first; i < io->started; i++)
+        pthread_join(io->threads[i]->thread, NULL);
 }
 
 struct io_threads *io_threads_new(struct loop *loop, io_tell *tell)
@@ -415,13 +445,32 @@ struct io_threads *io_threads_new(struct loop *loop, io_tell *tell)
     return io;
 }
 
-void io_threads_set(struct io_threads *io, size_t count)
+/* Not as many as it can get: child processes and look-ups of names would find no room. */
+enum status io_threads_prepare(struct io_threads *io, size_t count, struct error *e)
 {
     CHECK(count <= IO_THREADS_MAX);
-    for (; io->started < count; io->started++)
-        io->threads[io->started] = start(io, io->started + 1);
-    io->wanted = count;
-    io->active = MIN(MAX(io->active, 1), count);
+    const size_t before = io->started;
+    int outcome = 0;
+    while (outcome == 0 && io->started < count)
+        outcome = start(io);
+    if (outcome == 0)
+        return STATUS_OK;
+    end_from(io, before);
+    while (io->started > before)
+        free_thread(io->threads[--io->started]);
+    return fail(e, STATUS_IO, "cannot start %zu more threads: %s", count - before,
+                strerror(outcome));
+}
+
+void io_threads_set(struct io_threads *io, size_t count)
+{
+    struct error e;
+    if (count != io->asked && io_threads_prepare(io, count, &e) != STATUS_OK)
+        log_warn("server", "there are fewer I/O threads than io-threads says", "error=\"%s\"",
+                 e.text);
+    io->asked = count;
+    io->wanted = MIN(count, io->started);
+    io->active = MIN(MAX(io->active, 1), io->wanted);
 }
 
 size_t io_threads_wanted(const struct io_threads *io)
@@ -431,8 +480,10 @@ size_t io_threads_wanted(const struct io_threads *io)
 
 /* The data loop, the log writer, the state's workers and the clients' other programs need
  * processors, too; and reading and writing take some three times what a command does. */
-size_t io_threads_default(void)
+size_t io_threads_by_setting(uint64_t setting)
 {
+    if (setting != 0)
+        return (size_t)setting - 1;
     const size_t count = thread_processors();
     return count < 4 ? 0 : MIN(count / 2 - 1, 4);
 }
@@ -459,24 +510,10 @@ void io_threads_free(struct io_threads *io)
     if (io == NULL)
         return;
     io_threads_give(io);
-    for (size_t i = 0; i < io->started; i++) {
-        atomic_store(&io->threads[i]->ends, true);
-        wake(io->threads[i]);
-    }
-    for (size_t i = 0; i < io->started; i++)
-        pthread_join(io->threads[i]->thread, NULL);
+    end_from(io, 0);
     io_threads_take(io);
-    for (size_t i = 0; i < io->started; i++) {
-        struct io_thread *t = io->threads[i];
-        CHECK(t->figures.clients == 0);
-        channel_clear(&t->orders);
-        channel_clear(&t->news);
-        free(t->giving.of);
-        free(t->telling.of);
-        close(t->poll_fd);
-        close(t->wake_fd);
-        free(t);
-    }
+    for (size_t i = 0; i < io->started; i++)
+        free_thread(io->threads[i]);
     free(io->taken.of);
     free(io);
 }

@@ -21,6 +21,7 @@
 #define SERVER_IO_THREADS_H
 
 #include "base/bytes.h"
+#include "base/status.h"
 #include "runtime/stream.h"
 
 #define LINK_BYTES_MAX ((size_t)64 * 1024)
@@ -49,11 +50,13 @@ struct io_threads *io_threads_new(struct loop *loop, io_tell *tell);
 /* Links that are closed write what they have, if their clients take it at once. */
 void io_threads_free(struct io_threads *io);
 
-/* As many threads beside the data loop may take connections from now on; 0: none. */
+/* Starts those that are lacking for so many beside the data loop: all, or none. */
+enum status io_threads_prepare(struct io_threads *io, size_t count, struct error *e) MUST_CHECK;
+/* As many may take connections from now on; 0: none. If they cannot be started, those that are. */
 void io_threads_set(struct io_threads *io, size_t count);
 size_t io_threads_wanted(const struct io_threads *io);
-/* By the processors that this process may use. */
-size_t io_threads_default(void);
+/* The count for a value of io-threads; for 0, by the processors that this process may use. */
+size_t io_threads_by_setting(uint64_t setting);
 /* From time to time: as many of them as the load needs take connections; all of them if are_all. A
  * thread that has much to do is seldom asleep, and waking one costs as much as a command. */
 void io_threads_adapt(struct io_threads *io, uint64_t now_us, bool are_all);

@@ -9,6 +9,7 @@
 #include "command/secrets.h"
 #include "keyspace/expire.h"
 #include "keyspace/graveyard.h"
+#include "server/io_threads.h"
 #include "server/route.h"
 #include "server/tls_reload.h"
 
@@ -216,6 +217,15 @@ static bool has_descriptors(struct server *s, const struct config_row *row, stru
     return false;
 }
 
+static bool has_threads(struct server *s, const struct config_row *row, struct bytes value,
+                        struct error *e)
+{
+    uint64_t setting;
+    return strcmp(row->name, "io-threads") != 0 || s->io == NULL ||
+           !bytes_to_uint64(value, &setting) ||
+           io_threads_prepare(s->io, io_threads_by_setting(setting), e) == STATUS_OK;
+}
+
 /* The values: local ones are collected as (row number, size, canonical form). */
 static bool check_values(struct server *s, struct exec *x, struct buf *local)
 {
@@ -229,7 +239,8 @@ static bool check_values(struct server *s, struct exec *x, struct buf *local)
         const struct config_row *row = config_find(x->args[i]);
         struct error e;
         is_good = config_check(row, x->args[i + 1], &canonical, &e) == STATUS_OK &&
-                  has_descriptors(s, row, buf_bytes(&canonical), &e);
+                  has_descriptors(s, row, buf_bytes(&canonical), &e) &&
+                  has_threads(s, row, buf_bytes(&canonical), &e);
         if (!is_good) {
             fail_set(x, x->args[i], e.text);
             break;

@@ -34,6 +34,7 @@
 #include "server/token.h"
 #include "server/sights.h"
 
+#define STAND_IN_AGAIN_US 1000000
 #define PATIENCE_US 10000 /* a heartbeat's time is five times as much, an election's 20 */
 
 struct node {
@@ -59,6 +60,7 @@ struct node {
     struct consensus *consensus;
     struct raft_trace_file *trace;
     struct stand_in *stand_in; /* NULL: without others, or with loops 1 */
+    uint64_t stand_in_again_us; /* not 0: the system has refused its thread */
     atomic_bool awaits_disk;   /* else it sleeps on when the log writer is done */
     atomic_uint_fast64_t turn_us; /* the longest of late */
     atomic_uint_fast64_t turned_us; /* when the last one with a stand-in began (boot) */
@@ -421,12 +423,19 @@ static void turn_and_wait(void *context)
 
 void node_start(struct node *n)
 {
-    if (n->stand_in != NULL || n->config->loops != 2 || consensus_is_alone(n->consensus))
+    if (n->stand_in != NULL || n->config->loops != 2 || consensus_is_alone(n->consensus) ||
+        clock_boot_us() < n->stand_in_again_us)
         return;
     n->stand_in = stand_in_start(&(struct stand_in_options){
         .name = "consensus", .loop = n->loop, .turn = turn_and_wait, .context = n,
         .patience_us = PATIENCE_US,
         .nice = CONSENSUS_NICE}); /* an election is dearer than what waits for this thread */
+    if (n->stand_in == NULL) {
+        if (n->stand_in_again_us == 0)
+            log_warn("server", "no thread for consensus yet: a slow command may cost an election",
+                     "error=\"%s\"", strerror(errno));
+        n->stand_in_again_us = clock_boot_us() + STAND_IN_AGAIN_US;
+    }
     stand_in_give(n->stand_in, clock_boot_us());
 }
 

@@ -2,6 +2,7 @@
 
 #include "server/run.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <unistd.h>
@@ -182,12 +183,15 @@ static void stand_in_step(void *context)
 
 void run_open(struct server *s)
 {
-    if (s->config.loops == 2)
-        s->run.stand_in = stand_in_start(&(struct stand_in_options){.name = "data",
-                                                                    .loop = s->loop,
-                                                                    .turn = stand_in_step,
-                                                                    .context = s,
-                                                                    .patience_us = PATIENCE_US});
+    if (s->config.loops != 2)
+        return;
+    s->run.stand_in = stand_in_start(&(struct stand_in_options){.name = "data",
+                                                                .loop = s->loop,
+                                                                .turn = stand_in_step,
+                                                                .context = s,
+                                                                .patience_us = PATIENCE_US});
+    if (s->run.stand_in == NULL)
+        panic("cannot start the thread data: %s", strerror(errno));
 }
 
 void run_close(struct server *s)

@@ -66,8 +66,7 @@ void server_settings_changed(struct server *s)
                        (struct lfu_rule){(uint32_t)config->lfu_log_factor,
                                          (uint32_t)config->lfu_decay_time});
     if (s->io != NULL)
-        io_threads_set(s->io, config->io_threads == 0 ? io_threads_default()
-                                                      : (size_t)config->io_threads - 1);
+        io_threads_set(s->io, io_threads_by_setting((uint64_t)config->io_threads));
     s->slow_ticks = slow_us == UINT64_MAX ? UINT64_MAX : ticks_from_us(slow_us);
     command_log_limits(s, &s->log_limits);
 }
