@@ -136,6 +136,11 @@ int check_restore(const struct restore_options *options)
             printf(".\nThe log ends before your time: nothing was written later, or %s",
                    options->archive == NULL ? "it is in an archive (--archive)"
                                             : "it was not archived");
+        if (r.point.is_doubtful)
+            printf(".\nThe archive's entry %" PRIu64 " is older than the backup's. If a directory "
+                   "was put back to an older copy, the two do not belong together, and this is a "
+                   "mix of them: restore without --archive",
+                   r.from.manifest.last_index);
         printf(".\n");
         new_dir_tell(&r.to);
     }

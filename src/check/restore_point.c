@@ -59,7 +59,7 @@ static enum status look_behind(const struct restore_point *p, struct restore_sou
     return STATUS_OK;
 }
 
-enum status restore_point_find(struct restore_point *p, struct restore_source *s, struct error *e)
+static enum status read_to_point(struct restore_point *p, struct restore_source *s, struct error *e)
 {
     const struct restore_options *o = s->wanted;
     p->clock_ms = s->manifest.clock_ms;
@@ -78,4 +78,40 @@ enum status restore_point_find(struct restore_point *p, struct restore_source *s
         p->clock_ms = clock_ms;
     }
     return STATUS_OK;
+}
+
+/* A directory that was put back to an older copy writes other entries under the same cluster and
+ * indexes. Of its last entry a backup knows the term, and the log's clock: no entry is later than
+ * that, and only a new leader's first ones may be earlier. */
+static enum status check_one_history(struct restore_point *p, const struct restore_source *s,
+                                     struct error *e)
+{
+    const struct backup_manifest *m = &s->manifest;
+    const size_t own = m->last_index > m->index; /* its own segments are the first source */
+    struct restore_log archive = {.disk = s->log.disk,
+                                  .sources = s->log.sources + own,
+                                  .source_count = s->log.source_count - own};
+    const struct segment_entry *last;
+    uint64_t first_behind;
+    bool fits = true;
+    restore_log_seek(&archive, m->last_index);
+    if (restore_log_next(&archive, &last, &first_behind, e) == STATUS_OK) {
+        const uint64_t clock_ms = clock_after(last, 0);
+        fits = last->entry.term == m->last_term && clock_ms <= m->last_clock_ms;
+        p->is_doubtful = clock_ms != 0 && clock_ms < m->last_clock_ms;
+    }
+    segment_clear(&archive.segment);
+    if (fits)
+        return STATUS_OK;
+    return fail(e, STATUS_INVALID,
+                "entry %" PRIu64 " of the archive is not that of %.200s: a directory was put back "
+                "to an older copy. Name another backup or archive, or leave out --archive",
+                m->last_index, s->backup);
+}
+
+enum status restore_point_find(struct restore_point *p, struct restore_source *s, struct error *e)
+{
+    const enum status status = read_to_point(p, s, e);
+    const bool uses_archive = status == STATUS_OK && p->index > s->manifest.last_index;
+    return uses_archive ? check_one_history(p, s, e) : status;
 }

@@ -11,6 +11,7 @@
 struct restore_point {
     uint64_t index, clock_ms;
     uint64_t next_clock_ms; /* of the first entry behind a point in time; 0 = there is none */
+    bool is_doubtful;       /* the archive's copy of the backup's last entry is older than that */
 };
 
 /* Reads all entries up to the point: it fails if one is missing or damaged. */

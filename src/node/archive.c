@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/panic.h"
+#include "machine/entry.h"
 
 #define RETRY_US 1000000ull
 #define HANGS_US (10 * 1000000ull) /* a job that takes so long counts as failing */
@@ -30,9 +31,50 @@ static void look_work(struct job *job)
         a->status = segment_list(a->task.disk, a->task.dir, a->task.cluster, &a->names, &a->error);
 }
 
+/* One that the look found, and that has the next entry. false: none that can still be read. */
+static bool read_found(struct archive *a, struct segment *s)
+{
+    const struct segment_task *t = &a->task;
+    struct error ignored;
+    for (size_t i = a->names.count; i > 0; i--) {
+        const struct segment_name *name = &a->names.names[i - 1];
+        if (name->first <= t->next && t->next <= name->last &&
+            segment_read(t->disk, t->dir, name, s, &ignored) == STATUS_OK)
+            return true;
+    }
+    return false;
+}
+
+/* avow-check skip changes the log alone. */
+static bool is_same(const struct log_entry *logged, const struct log_entry *archived)
+{
+    return logged->term == archived->term && logged->kind == archived->kind &&
+           (bytes_equal(logged->payload, archived->payload) ||
+            (logged->kind == RAFT_DATA && entry_is_skipped(logged->payload)));
+}
+
+static enum status compare(struct segment_task *t, const struct segment *s, struct error *e)
+{
+    const struct log_range range = {t->next, MIN(t->to, s->first + s->count - 1), SEGMENT_BYTES};
+    const enum status status = log_store_read(t->log, &range, &t->block, e);
+    for (size_t i = 0; status == STATUS_OK && i < t->block.count; i++, t->next++)
+        if (!is_same(&t->block.entries[i], &s->entries[t->next - s->first].entry))
+            return fail(e, STATUS_INVALID, "entry %" PRIu64 " of the archive is not that of the "
+                        "log: this directory was put back to an older copy, or is a clone. On all "
+                        "nodes move node-* out of archive-dir, then make a backup", t->next);
+    return status;
+}
+
 static void write_work(struct job *job)
 {
     struct archive *a = of(job);
+    struct segment found;
+    a->has_compared = read_found(a, &found);
+    if (a->has_compared) {
+        a->status = compare(&a->task, &found, &a->error);
+        segment_clear(&found);
+        return;
+    }
     /* Who prunes old segments may have removed their folder too. */
     a->status = a->status == STATUS_NOT_FOUND ? disk_make_dir(a->task.disk, a->task.dir, &a->error)
                                               : STATUS_OK;
@@ -91,6 +133,9 @@ static void look_at_names(struct archive *a, const struct segment_names *list)
             a->archived = MAX(a->archived, name->last);
     }
     note_gap(a, covered + 1, a->base);
+    a->found = covered;
+    a->found_whole = a->archived;
+    a->archived = MAX(a->base + 1, MIN(a->archived, a->task.to)) - 1; /* the next is compared */
 }
 
 static void tell_gap(const struct consensus *c)
@@ -118,7 +163,6 @@ static void job_results(struct consensus *c)
     a->job_runs = a->job_done = false;
     if (a->status == STATUS_OK && !a->is_known)
         look_at_names(a, &a->names);
-    segment_names_clear(&a->names);
     if (a->status != STATUS_OK) {
         failed(c, a->error.text);
         return;
@@ -130,8 +174,10 @@ static void job_results(struct consensus *c)
             tell_gap(c);
         return;
     }
-    a->segments++;
+    a->segments += !a->has_compared;
     a->archived = a->task.next - 1;
+    if (a->archived >= a->found)
+        segment_names_clear(&a->names);
     const bool is_all = a->task.next > a->task.to;
     if (is_all)
         a->log_bytes = a->taken_bytes;
@@ -152,6 +198,7 @@ static void look(struct consensus *c, const struct raft_status *at)
     a->task.log = c->o.log;
     a->task.cluster = log_identity_name(&c->identity);
     a->base = at->first_index - 1;
+    a->task.to = at->last_index;
     submit(c, look_work);
 }
 
@@ -160,12 +207,13 @@ static void archive_more(struct consensus *c, const struct raft_status *at)
 {
     struct archive *a = &c->archive;
     const raft_index to = MIN(at->commit_index, at->persisted_index);
-    if (at->first_index > a->archived + 1) {
+    const raft_index there = MAX(a->archived, a->found_whole);
+    if (at->first_index > there + 1) {
         a->base = at->first_index - 1;
-        note_gap(a, a->archived + 1, a->base);
+        note_gap(a, there + 1, a->base);
         tell_gap(c);
-        a->archived = a->base;
     }
+    a->archived = MAX(a->archived, at->first_index - 1);
     if (to <= a->archived)
         return;
     a->task.next = a->archived + 1;

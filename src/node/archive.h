@@ -7,7 +7,11 @@
  * The log is cut only behind what is archived. An archive that cannot be written to pins it for
  * PINNED_LOGS times log-keep; then it is cut all the same, since a node that fills its disk is no
  * use to anybody, and the hole is counted, logged, and told by RAFT DOCTOR. A snapshot's install
- * makes one too. What other nodes archive below the same directory may fill it. */
+ * makes one too. What other nodes archive below the same directory may fill it.
+ *
+ * A directory that was put back to an older copy goes on under its cluster's id, with other entries
+ * at indexes that the archive has. So a start compares the newest entry that both have, and all
+ * that the archive has behind it. While one differs nothing is added: a restore would mix them. */
 
 #ifndef NODE_ARCHIVE_H
 #define NODE_ARCHIVE_H
@@ -21,7 +25,10 @@ struct archive {
     bool is_known;         /* what lies there was looked at */
     const char *dir;       /* in it node-<id>, where the task writes */
     struct segment_task task;
-    struct segment_names names; /* that the look found */
+    struct segment_names names; /* that the look found, until they are compared */
+    raft_index found;      /* where they end, */
+    raft_index found_whole; /* and their part that goes on from .base without a gap */
+    bool has_compared;     /* the job has, and written nothing */
     raft_index base;       /* the log begins behind it: at the look, at the newest gap */
     raft_index archived;   /* everything up to here is there, or counted as a gap */
     raft_index gap_first, gap_last; /* the newest gap */

@@ -561,8 +561,47 @@ def a_backup_that_hangs_does_not_keep_a_snapshot_out():
         cluster.check_logs()
 
 
+def an_archive_is_not_continued_by_a_directory_that_was_put_back() -> None:
+    with Cluster(1, namespaces=False, options=["--archive-interval", "1"]) as cluster:
+        node = cluster.nodes[0]
+        archive, series, copy = (os.path.join(cluster.directory, name) for name in ("archive", "series", "copy"))
+        node.options = ["--archive-dir", archive]
+
+        def live(word: str, more: int) -> list[bytes]:
+            """The backup is made after ten of the writes."""
+            node.start()
+            cluster.wait_ready(node)
+            for i in range(10 + more):
+                if i == 10:
+                    backup(node, series)
+                node.call("RPUSH", "list", word)
+            return [word.encode()] * (10 + more)
+
+        cluster.form()
+        assert node.terminate() == 0
+        shutil.copytree(node.home, copy)
+        old = live("old", 10)
+        assert node.terminate() == 0
+        shutil.rmtree(node.home)
+        os.rename(copy, node.home)
+        new = live("new", 20)
+        wait_for("the other entries are told", lambda: log_says(node, "of the archive is not that of the log"))
+        assert b"has not been archived" in node.call("RAFT", "DOCTOR")
+        with Restored(series + "/000001", "--archive", archive) as restored:
+            assert restored.call("LRANGE", "list", 0, -1) == old
+        said = subprocess.run([CHECK, "restore", series, copy, "--archive", archive], capture_output=True, text=True, timeout=120)
+        assert "put back to an older copy" in said.stdout + said.stderr, said
+
+        os.rename(archive + "/node-1", archive + "-old")
+        archived(node, int(node.info("raft")["raft_commit_index"]))
+        with Restored(series, "--archive", archive) as restored:
+            assert restored.call("LRANGE", "list", 0, -1) == new
+        assert "is not that of" in check("restore", series + "/000001", copy + "-2", "--archive", archive, want=1)
+
+
 TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_backups_and_restores,
          a_snapshot_calls_a_backup_off, any_point_is_restored, a_node_that_is_stopped_archives_the_rest,
          an_archive_that_cannot_be_written_is_told, a_time_at_which_the_archive_failed_is_restored,
          a_disk_for_backups_that_hangs_holds_up_nothing_else, a_backup_that_hangs_does_not_keep_a_snapshot_out,
-         a_mistake_is_found_anywhere_in_a_transaction, a_backup_without_a_leader_says_what_it_may_lack]
+         a_mistake_is_found_anywhere_in_a_transaction, a_backup_without_a_leader_says_what_it_may_lack,
+         an_archive_is_not_continued_by_a_directory_that_was_put_back]
