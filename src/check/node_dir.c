@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "check/check.h"
 #include "keyspace/keyspace.h"
+#include "kv/backup_set.h"
 #include "kv/disk.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
@@ -78,7 +79,9 @@ enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only, s
     char path[DISK_PATH_MAX];
     struct buf names = {0};
     /* Not even a LOCK is made where no node ever was. */
-    enum status status = disk_join(path, dir, "log", e);
+    enum status status = backup_refuse_as_node(n->disk, dir, e);
+    if (status == STATUS_OK)
+        status = disk_join(path, dir, "log", e);
     if (status == STATUS_OK)
         status = disk_list(n->disk, path, &names, e);
     buf_clear(&names);
@@ -106,8 +109,10 @@ enum status node_dir_open_remains(struct node_dir *n, const char *dir, struct er
                                               .unchecked = true};
     struct log_identity *identity = &n->recovered.identity;
     struct error cause;
-    bool has_state;
-    enum status status = disk_exists(n->disk, dir, "state/CURRENT", &has_state, e);
+    bool has_state = false;
+    enum status status = backup_refuse_as_node(n->disk, dir, e);
+    if (status == STATUS_OK)
+        status = disk_exists(n->disk, dir, "state/CURRENT", &has_state, e);
     if (status == STATUS_OK && !has_state)
         return fail(e, STATUS_NOT_FOUND, "%.200s has no file state/CURRENT", dir);
     if (status == STATUS_OK)

@@ -205,6 +205,23 @@ enum status backup_list(struct disk *disk, const char *dir, struct buf *numbers,
     return status;
 }
 
+enum status backup_refuse_as_node(struct disk *disk, const char *dir, struct error *e)
+{
+    struct backup_manifest m;
+    struct buf numbers = {0};
+    bool has_run;
+    if (disk_exists(disk, dir, "log.mark", &has_run, e) != STATUS_OK || has_run)
+        return STATUS_OK; /* who opens it names what cannot be read */
+    const bool is_backup = backup_manifest_read(disk, dir, &m, e) == STATUS_OK ||
+                           (backup_list(disk, dir, &numbers, e) == STATUS_OK && numbers.size > 0);
+    backup_manifest_clear(&m);
+    buf_clear(&numbers);
+    if (!is_backup)
+        return STATUS_OK;
+    return fail(e, STATUS_INVALID, "%.200s is a backup, not a node's directory: avow-check restore "
+                "makes one of it", dir);
+}
+
 /* --- files ------------------------------------------------------------------------------------ */
 
 enum status backup_take(struct disk *disk, const char *backup, const struct backup_file *file,

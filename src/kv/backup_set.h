@@ -58,6 +58,10 @@ enum status backup_list(struct disk *disk, const char *dir, struct buf *numbers,
 enum status backup_path(const char *dir, uint64_t number, char path[static DISK_PATH_MAX],
                         struct error *e) MUST_CHECK;
 
+/* Fails if dir is a backup or a series, and no node has run there: one that opens it writes into
+ * it, and takes its state for damaged. */
+enum status backup_refuse_as_node(struct disk *disk, const char *dir, struct error *e) MUST_CHECK;
+
 /* Reads a file of a backup, compares size and checksum; writes it to path unless that is NULL. */
 enum status backup_take(struct disk *disk, const char *backup, const struct backup_file *file,
                         const char *path, struct error *e) MUST_CHECK;

@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "base/prng.h"
 #include "keyspace/verify.h"
+#include "kv/backup_set.h"
 #include "kv/disk.h"
 #include "kv/state_store.h"
 #include "node/consensus.h"
@@ -265,7 +266,9 @@ enum status directory_open(struct directory *d, const struct node_options *optio
 {
     struct log_identity *identity = &recovered->identity;
     *d = (struct directory){.config = options->config};
-    enum status status = make_and_lock(d, e);
+    enum status status = backup_refuse_as_node(disk_real(), d->config->dir, e);
+    if (status == STATUS_OK)
+        status = make_and_lock(d, e);
     if (status == STATUS_OK)
         status = check_not_half_restored(d->config->dir, e);
     if (status == STATUS_OK)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import disk_tests
 from avow import Cluster, Node, run
-from backup_tests import archived
+from backup_tests import archived, backup
 from damage_tests import OPTIONS, fill, read_all
 from digest_tests import wait_for
 from recover_tests import CHECK, check
@@ -338,7 +338,24 @@ def no_cluster_is_founded_where_a_restore_was_killed() -> None:
         restart(node)
 
 
+def a_backup_is_not_taken_for_a_node_s_directory() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node, series = cluster.nodes[0], Path(cluster.directory, "series")
+        cluster.form()
+        backup(node, str(series))
+        node.kill()
+        files = sorted(series.rglob("*"))
+        for place in (series / "000001", series):
+            node.home = str(place)
+            done = subprocess.run(node.command("--logfile", ""), capture_output=True, text=True, timeout=60)
+            assert done.returncode == 1 and "avow-check restore" in done.stderr, done
+            for words in (["info"], ["recover", "--new-cluster", "--yes"], ["salvage", cluster.directory + "/new"]):
+                assert "avow-check restore" in check(node, *words, want=1)
+        assert sorted(series.rglob("*")) == files
+
+
 TESTS = [
+    a_backup_is_not_taken_for_a_node_s_directory,
     no_cluster_is_founded_where_a_restore_was_killed,
     the_name_of_a_new_directory_is_synced_first,
     others_files_in_the_directory_stay,
