@@ -29,6 +29,7 @@ struct node_dir {
     uint64_t members_index; /* 0: none, or older than the log */
     bool has_members;
     uint32_t level; /* feature level, also of a configuration that this build cannot read */
+    const char *quarantine; /* the file that keeps the node from serving; NULL: none */
 };
 
 /* read_only false: the log is opened for a change, which counts a life. */

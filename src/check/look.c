@@ -68,6 +68,8 @@ int check_info(struct node_dir *n)
     print_set(n, "learners", &n->members.config.learners);
     printf("level      feature level %u%s\n", n->level,
            n->level > FEATURE_LEVEL_MAX ? ", of a newer version than this one" : "");
+    if (n->quarantine != NULL)
+        printf("warning    quarantined: it lacks or differs from what a majority had\n");
     return 0;
 }
 

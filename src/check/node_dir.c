@@ -72,6 +72,19 @@ static void read_state(struct node_dir *n)
     cache_free(cache);
 }
 
+static enum status find_quarantine(struct node_dir *n, struct error *e)
+{
+    static const char *const names[] = {QUARANTINE_FILE, HEAL_FILE};
+    enum status status = STATUS_OK;
+    for (size_t i = 0; status == STATUS_OK && i < ARRAY_COUNT(names); i++) {
+        bool exists = false;
+        status = disk_exists(n->disk, n->dir, names[i], &exists, e);
+        if (exists)
+            n->quarantine = names[i];
+    }
+    return status;
+}
+
 enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only, struct error *e)
 {
     *n = (struct node_dir){.disk = disk_real(), .dir = dir};
@@ -89,6 +102,8 @@ enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only, s
         return fail(e, status, "%.200s is not the directory of a node: it has no log in it", dir);
     if (status == STATUS_OK)
         status = disk_lock(dir, &n->lock, e);
+    if (status == STATUS_OK)
+        status = find_quarantine(n, e);
     if (status == STATUS_OK)
         status = log_store_open(&options, &n->log, &n->recovered, e);
     if (status == STATUS_OK)

@@ -99,6 +99,13 @@ int check_recover(struct node_dir *n, bool confirmed)
                         " node\n");
         return 1;
     }
+    if (n->quarantine != NULL) { /* the new cluster would not serve, or be wiped at its start */
+        fprintf(stderr, "avow-check: this node is quarantined, since it lacks or differs from what "
+                        "a majority had: recover another node, or restore a backup. To take its "
+                        "data as it is, remove the file '%s' from its directory first\n",
+                n->quarantine);
+        return 1;
+    }
     explain(n);
     if (!confirmed) {
         printf("Nothing was changed. To do it: the same with --yes\n");

@@ -51,10 +51,8 @@ static enum status make_and_lock(struct directory *d, struct error *e)
     return disk_lock(dir, &d->lock, e);
 }
 
-/* Files in the directory, which outlive a start: why it is quarantined; that it is to be wiped;
- * that it has been, and must not make a new cluster in spite of cluster-init. */
-#define QUARANTINE_FILE "quarantined"
-#define HEAL_FILE "heal"
+/* Files in the directory, which outlive a start, as QUARANTINE_FILE and HEAL_FILE do: that it has
+ * been wiped, and must not make a new cluster in spite of cluster-init. */
 #define HEALED_FILE "healed"
 #define FOUNDING_FILE "founding"
 

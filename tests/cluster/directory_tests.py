@@ -354,7 +354,25 @@ def a_backup_is_not_taken_for_a_node_s_directory() -> None:
         assert sorted(series.rglob("*")) == files
 
 
+def a_quarantined_node_is_recovered_only_on_purpose() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        cluster.form()
+        node.kill()
+        marks = [Path(node.home, name) for name in ("heal", "quarantined")]
+        for mark in marks:
+            mark.touch()
+        for mark in marks:
+            assert "quarantined" in check(node, "info")
+            assert "remove the file '%s'" % mark.name in check(node, "recover", "--new-cluster", "--yes", want=1)
+            mark.unlink()
+        check(node, "recover", "--new-cluster", "--yes")
+        restart(node)
+        assert node.call("GET", "formed") == b"1"
+
+
 TESTS = [
+    a_quarantined_node_is_recovered_only_on_purpose,
     a_backup_is_not_taken_for_a_node_s_directory,
     no_cluster_is_founded_where_a_restore_was_killed,
     the_name_of_a_new_directory_is_synced_first,
