@@ -1,12 +1,17 @@
-/* main.c -- avow-check: arguments, nothing else. */
+/* main.c -- avow-check: arguments, and as whom it runs. */
 
 #define _GNU_SOURCE /* strptime(), timegm() */
 
 #include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/thread.h"
 #include "check/check.h"
@@ -192,6 +197,28 @@ static int run_salvage(int argc, char **argv)
     return check_salvage(argv[2], argv[3]);
 }
 
+/* A change makes new files in the log. The node may be unable to read those of root, so root
+ * becomes the log's owner. The way to the directory may be closed to that user, as to a container's
+ * volume: then *dir becomes ".". */
+static enum status become_owner(const char **dir, struct error *e)
+{
+    struct stat log;
+    const int fd = geteuid() == 0 ? open(*dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (fd < 0)
+        return STATUS_OK;
+    bool is_done = true;
+    if (fstatat(fd, LOG_DIR, &log, 0) == 0 && log.st_uid != 0)
+        is_done = setgroups(0, NULL) == 0 && setgid(log.st_gid) == 0 && setuid(log.st_uid) == 0;
+    const int cause = errno;
+    if (is_done && access(*dir, X_OK) != 0 && fchdir(fd) == 0)
+        *dir = ".";
+    close(fd);
+    if (is_done)
+        return STATUS_OK;
+    return fail(e, STATUS_IO, "run this as user %u, who owns the log of %.200s: %s",
+                (unsigned)log.st_uid, *dir, strerror(cause));
+}
+
 int main(int argc, char **argv)
 {
     static const char *const commands[] = {"info", "log", "verify", "recover", "skip"};
@@ -232,7 +259,10 @@ int main(int argc, char **argv)
         return usage_error("recover makes a new cluster: say so with --new-cluster");
     struct node_dir n;
     const bool changes = (is_recover || strcmp(argv[1], "skip") == 0) && a.confirmed;
-    const enum status status = node_dir_open(&n, argv[2], !changes, &e);
+    const char *dir = argv[2];
+    if (changes && become_owner(&dir, &e) != STATUS_OK)
+        return check_failed(&e);
+    const enum status status = node_dir_open(&n, dir, !changes, &e);
     const int result = status == STATUS_OK ? run(&n, argv[1], &a) : check_failed(&e);
     node_dir_close(&n);
     return result;

@@ -1,13 +1,14 @@
 """directory_tests.py -- a node's directory as people treat it: others' files in it, parts that are lost or mixed up, log and
 state on disks of their own; and avow-check salvage."""
 import itertools
+import os
 import re
 import shutil
 import subprocess
 from pathlib import Path
 
 import disk_tests
-from avow import Cluster, Node, run
+from avow import Cluster, Node, Skipped, run
 from backup_tests import archived, backup
 from damage_tests import OPTIONS, fill, read_all
 from digest_tests import wait_for
@@ -371,7 +372,22 @@ def a_quarantined_node_is_recovered_only_on_purpose() -> None:
         assert node.call("GET", "formed") == b"1"
 
 
+def root_leaves_no_files_of_its_own_in_a_log() -> None:
+    if os.geteuid() != 0:
+        raise Skipped("needs root")
+    with Cluster(1, namespaces=False) as cluster:  # whose directory only root may enter
+        node = cluster.nodes[0]
+        cluster.form()
+        status = node.info("raft")
+        node.kill()
+        run("chown", "-R", "65534:65534", node.home)
+        for words in (["skip", status["raft_commit_index"], "--term", status["raft_term"]], ["recover", "--new-cluster"]):
+            check(node, *words, "--yes")
+            assert {(path.stat().st_uid, path.stat().st_gid) for path in Path(node.home).rglob("*")} == {(65534, 65534)}
+
+
 TESTS = [
+    root_leaves_no_files_of_its_own_in_a_log,
     a_quarantined_node_is_recovered_only_on_purpose,
     a_backup_is_not_taken_for_a_node_s_directory,
     no_cluster_is_founded_where_a_restore_was_killed,
