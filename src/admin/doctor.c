@@ -71,8 +71,8 @@ static void check_service(struct doctor *d)
         say(d, d->s->config.auto_heal
                ? "wait: with auto-heal yes it wipes itself when all others are well, and comes "
                  "back as a new node"
-               : "stop it, empty its directory, start it, and on another node: RAFT REPLACE <its "
-                 "number> <its peer address>",
+               : "if the others have a leader: stop it, empty its directory, start it, and on "
+                 "another node: RAFT REPLACE <its number> <its peer address>",
             "This node is quarantined: %s. It answers no command on data.",
             status->outlived ? "it runs on an older copy of its directory, and lacks what it has "
                                "promised since"
@@ -113,14 +113,26 @@ static void check_memory(struct doctor *d)
 
 static void check_leader(struct doctor *d)
 {
-    uint32_t voters = 0, down = 0;
+    uint32_t voters = 0, down = 0, lost = 0;
     for (uint32_t i = 0; i < d->status->member_count; i++) {
-        voters += d->status->members[i].voter;
-        down += d->status->members[i].voter && is_down(d, i);
+        const struct member *m = &d->status->members[i];
+        const bool is_lost = m->node == node_id(d->s->node) ? d->status->outlived
+                                                            : m->is_outlived || m->is_empty;
+        voters += m->voter;
+        lost += m->voter && is_lost;
+        down += m->voter && !is_lost && is_down(d, i);
     }
     if (d->status->raft.leader != 0 || d->status->removed)
         return;
-    if (down * 2 >= voters)
+    if (voters == 0)
+        say(d, "if it stays so, see that the members can reach this node at its announce-host",
+            "This node is being added, and has got nothing from a leader yet.");
+    else if (lost > 0 && (down + lost) * 2 >= voters)
+        say(d, "bring back the nodes or disks that are missing; else see \"A majority is lost for "
+               "good\" in OPERATIONS.md, before any directory is emptied",
+            "No leader, and no majority: of %u voters, %u run on an empty directory or an older "
+            "copy, and %u cannot be reached. Reads and writes wait.", voters, lost, down);
+    else if (down * 2 >= voters)
         say(d, "start the nodes that are down; if they are lost for good: docs on avow-check "
                "recover", "No leader, and no majority: %u of %u voters cannot be reached. Reads "
             "and writes wait.", down, voters);

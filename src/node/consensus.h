@@ -135,6 +135,7 @@ struct member {
     bool is_connected;     /* our control connection to it; of this node itself: true */
     bool is_alive;         /* it is connected, and has not been silent for seconds */
     bool is_outlived;      /* it runs on an older copy of its directory: lives.h */
+    bool is_empty;         /* an empty node answers in its place */
     uint8_t space;         /* enum space_level, as it said last */
     int64_t wall_ahead_ms; /* of the median of the voters' clocks; 0 also when it is not known */
     uint64_t late_ms;      /* for so long it has been late in apply (pace.h); a leader knows it */

@@ -51,6 +51,7 @@ static void fill_members(struct consensus *c, struct consensus_status *status)
         m->is_connected = node == c->identity.node_id || (p != NULL && p->up[CHANNEL_CONTROL]);
         m->is_alive = node == c->identity.node_id || is_alive(c, p);
         m->is_outlived = lives_refuses(c, node);
+        m->is_empty = member_is_empty(c, node);
         if (node == c->identity.node_id) {
             m->build.level = c->o.level_max;
             m->wall_ahead_ms = clock_own_from_boot_ms(c) - median_ms;

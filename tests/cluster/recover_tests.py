@@ -6,6 +6,7 @@ import subprocess
 import time
 
 from avow import Client, Cluster, ReplyError
+from snapshot_tests import wait_for
 
 CHECK = os.environ.get("AVOW_CHECK", "./avow-check")
 
@@ -136,4 +137,23 @@ def a_log_that_was_cut_is_shown():
         assert "was compacted away" in check(node, "log", "--from", "1", want=1)
 
 
-TESTS = [a_new_cluster_is_made_of_one_node_s_remains, flipped_bytes_are_found, a_log_that_was_cut_is_shown]
+def the_doctor_sees_a_majority_that_runs_without_its_data() -> None:
+    with Cluster(namespaces=False) as cluster:
+        cluster.form()
+        left, emptied, older = cluster.nodes
+        assert older.terminate() == 0
+        shutil.copytree(older.home, older.home + "-copy")
+        older.start()
+        emptied.kill()
+        cluster.wait_writable(nodes=[left, older])  # so its new start is known
+        older.kill()
+        emptied.wipe()
+        older.home += "-copy"
+        emptied.start()
+        older.start()
+        for node in (left, older):
+            wait_for("the lost majority is told", lambda: b"of 3 voters, 2 run on an empty" in node.call("RAFT", "DOCTOR"))
+
+
+TESTS = [a_new_cluster_is_made_of_one_node_s_remains, flipped_bytes_are_found, a_log_that_was_cut_is_shown,
+         the_doctor_sees_a_majority_that_runs_without_its_data]
