@@ -61,6 +61,7 @@ struct change {
     uint64_t begun_us, deadline_us, told_us;
     raft_index reached;       /* CATCH_UP: what the learner had when it was looked at last */
     uint64_t since_us;        /* CATCH_UP: it has to speak after this; 0 = whenever it did */
+    uint64_t astray_us;       /* CATCH_UP: since then its address seems wrong; 0 = it does not */
 };
 
 /* Whether op dials an empty node at an address. */

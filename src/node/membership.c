@@ -409,6 +409,27 @@ static void wait_on(struct consensus *c, struct change *change, raft_index match
     change->deadline_us = c->now_us + CHANGE_CATCH_UP_US;
 }
 
+/* The node was reached at the address that was asked for, and is heard; but it announces another,
+ * where it is not, as with settings that were copied from a member. true: the change has ended. */
+static bool end_if_astray(struct consensus *c, struct change *change)
+{
+    const struct peer *p = peer_find(c, change->node);
+    if (!change_dials(change->op) || p == NULL || p->up[CHANNEL_CONTROL] ||
+        address_equal(&p->address, &change->address) ||
+        c->now_us - p->heard_us > CHANGE_CONTACT_US) {
+        change->astray_us = 0;
+        return false;
+    }
+    if (change->astray_us == 0)
+        change->astray_us = c->now_us;
+    if (c->now_us - change->astray_us <= CHANGE_CONTACT_US)
+        return false;
+    change_end(c, change, false, "node %" PRIu64 " announces %.100s:%u, and is not reached there: "
+               "correct its announce-host or announce-peer-port, restart it, and ask again",
+               change->node, p->address.host, (unsigned)p->address.port);
+    return true;
+}
+
 static void catch_up(struct consensus *c, struct change *change)
 {
     struct raft_peer_status progress;
@@ -416,6 +437,8 @@ static void catch_up(struct consensus *c, struct change *change)
         change_end(c, change, false, "node %" PRIu64 " was removed meanwhile", change->node);
         return;
     }
+    if (end_if_astray(c, change))
+        return;
     if (progress.match_index == 0 && c->now_us - change->told_us > SECOND_US) {
         change->told_us = c->now_us;
         membership_introduce(c, change->node);
@@ -439,10 +462,23 @@ static void catch_up(struct consensus *c, struct change *change)
         make_voter(c, change);
 }
 
+/* A learner that has said since the dialing began that it is at that address; 0 = none. */
+static raft_node learner_come(const struct consensus *c, const struct change *change)
+{
+    const raft_node node = learner_beside(c, change->old, &change->address);
+    return change->op != ADMIN_ADD_LEARNER || node_set_has(&c->spares, node) ? node : 0;
+}
+
 /* Who knows less than the level in force could not take the log. It may rise later: by then the new
  * node is a member, and is asked (caretaker.c). */
 static void contact(struct consensus *c, struct change *change)
 {
+    const raft_node come = change->emptied == 0 ? learner_come(c, change) : 0;
+    if (come != 0) {
+        start_catch_up(c, change, come);
+        peers_connect(c); /* forgets the id that was not used */
+        return;
+    }
     const struct peer *p = peer_find(c, change->node);
     if (p == NULL || !p->up[CHANNEL_CONTROL])
         return;

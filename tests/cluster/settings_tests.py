@@ -12,7 +12,7 @@ import tempfile
 import threading
 from collections.abc import Iterator
 
-from avow import Client, Cluster, Node, free_ports, make_certificates, run
+from avow import Client, Cluster, Node, ReplyError, free_ports, make_certificates, run
 from follow_tests import is_connected, wait_until
 from import_tests import Source, sources
 
@@ -98,6 +98,22 @@ def nodes_reach_each_other_at_announced_peer_ports() -> None:
         for node in cluster.nodes:
             known = {line.split(",")[0] for name, line in node.info("raft").items() if name.startswith("raft_peer_")}
             assert known == {"address=" + other.peer_address for other in cluster.nodes if other is not node}
+
+
+def a_new_node_that_announces_the_address_of_another_is_named() -> None:
+    with Cluster(2, namespaces=False) as cluster:
+        first, new = cluster.nodes
+        first.start()
+        cluster.wait_writable(nodes=[first])
+        new.start("--announce-peer-port", str(first.port + 10000))
+        try:
+            raise AssertionError(first.call("RAFT", "ADD", new.peer_address))
+        except ReplyError as e:
+            assert "node 2 announces %s, and is not reached there" % first.peer_address in str(e), e
+        new.kill()
+        new.start()
+        cluster.add(new)
+        cluster.wait_writable()
 
 
 def a_source_is_followed_with_a_replicas_rights_alone() -> None:
@@ -206,6 +222,7 @@ TESTS = [
     a_spare_takes_the_place_of_a_dead_voter,
     a_lease_spares_rounds_and_ends_before_another_node_leads,
     nodes_reach_each_other_at_announced_peer_ports,
+    a_new_node_that_announces_the_address_of_another_is_named,
     a_source_is_followed_with_a_replicas_rights_alone,
     a_share_of_maxmemory_bounds_clients_but_not_replication,
     nodes_use_encrypted_keys_a_second_certificate_and_a_folder_of_authorities,

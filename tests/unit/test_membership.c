@@ -357,6 +357,33 @@ static void a_changed_address_reaches_all_through_the_log(void **state)
     net_free(n);
 }
 
+static void a_learner_is_found_that_comes_to_the_address_being_dialed(void **state)
+{
+    (void)state;
+    struct net *n = net_new(48);
+    net_form(n, 3);
+    net_start(n, 3, false);
+    must(n, 0, &(struct admin){.op = ADMIN_ADD_LEARNER, AT(3)});
+    net_run(n, SECOND);
+    net_announce(n, 0, 3, "elsewhere");
+    net_crash(n, 3, KV_MEM_KILL);
+    net_run(n, SECOND);
+    struct admin *add = xcalloc(1, sizeof(*add));
+    *add = (struct admin){.op = ADMIN_ADD, AT(3)};
+    const struct consensus_mail mail = {.kind = MAIL_ADMIN, .admin = add};
+    assert_true(mailbox_send(net_inbox(n, 0), &mail));
+    net_run(n, SECOND);
+    assert_int_equal(net_consensus(n, 0)->changes[0].step, CHANGE_CONTACT);
+    net_announce(n, 0, 3, "net");
+    net_run(n, SECOND);
+    assert_int_equal(net_consensus(n, 0)->changes[0].node, 4);
+    net_start(n, 3, false);
+    net_run(n, 3 * SECOND);
+    assert_true(member_of(n, 0, 4).voter);
+    net_free(n);
+    free(add);
+}
+
 /* --- digests ---------------------------------------------------------------------------------- */
 
 /* What the shards of slots 0, 1, 2 say that their digests are at index. */
@@ -503,6 +530,7 @@ int main(void)
         cmocka_unit_test(a_spare_takes_a_dead_voters_seat_and_leaves_it_the_spares),
         cmocka_unit_test(without_the_setting_a_dead_voter_keeps_its_seat),
         cmocka_unit_test(a_changed_address_reaches_all_through_the_log),
+        cmocka_unit_test(a_learner_is_found_that_comes_to_the_address_being_dialed),
         cmocka_unit_test(who_differs_from_a_majority_is_quarantined),
         cmocka_unit_test(a_leader_that_is_wrong_hands_over_first),
         cmocka_unit_test(without_a_majority_of_equal_digests_nobody_is_quarantined),
