@@ -328,6 +328,8 @@ static void start_replace(struct consensus *c, struct change *change)
         start_catch_up(c, change, begun);
     } else if (known == 0) {
         start_contact(c, change);
+    } else if (known != change->old && node_set_has(&c->config.learners, known)) {
+        start_catch_up(c, change, known);
     } else if (known != change->old) {
         at_a_voters_place(c, change, known);
     } else if (member_is_alive(c, known)) {

@@ -167,6 +167,22 @@ static void who_replaces_a_spare_is_a_spare(void **state)
     net_free(n);
 }
 
+static void a_spare_replaces_a_voter_that_came_after_it(void **state)
+{
+    (void)state;
+    struct net *n = net_new(49);
+    net_form(n, 2);
+    net_start(n, 2, false);
+    net_start(n, 3, false);
+    must(n, 0, &(struct admin){.op = ADMIN_ADD_LEARNER, AT(2)});
+    must(n, 0, &(struct admin){.op = ADMIN_ADD, AT(3)});
+    net_crash(n, 3, KV_MEM_POWER_LOSS);
+    must(n, 1, &(struct admin){.op = ADMIN_REPLACE, .node = 4, AT(2)});
+    assert_true(member_of(n, 0, 3).voter);
+    assert_int_equal(member_of(n, 0, 4).node, 0);
+    net_free(n);
+}
+
 /* The usual case: a new disk in the old machine. */
 static void an_emptied_node_is_replaced_by_itself_under_a_new_id(void **state)
 {
@@ -521,6 +537,7 @@ int main(void)
         cmocka_unit_test(a_learner_that_catches_up_late_votes_under_any_leader),
         cmocka_unit_test(a_member_is_replaced_in_one_change),
         cmocka_unit_test(who_replaces_a_spare_is_a_spare),
+        cmocka_unit_test(a_spare_replaces_a_voter_that_came_after_it),
         cmocka_unit_test(an_emptied_node_is_replaced_by_itself_under_a_new_id),
         cmocka_unit_test(the_leader_replaces_itself),
         cmocka_unit_test(what_makes_no_sense_is_refused_and_changes_nothing),
