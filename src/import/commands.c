@@ -10,20 +10,35 @@
 
 #define ARGUMENTS_MAX INT32_MAX /* as Redis and a node take them */
 #define ARGUMENT_SIZE_MAX ((int64_t)1 << 30)
+#define NO_COMMAND "a command is expected, and this is none"
+
+/* A request goes to a node as it came, so nothing passes here that a node reads in another way. */
+static bool read_line(struct input *in, struct bytes *line)
+{
+    const uint64_t begun = in->position;
+    if (!input_line(in, line))
+        return false;
+    const bool is_ended = in->position - begun == line->size + strlen("\r\n");
+    /* If the input has ended instead, the skip says so. */
+    return is_ended || (input_skip(in, 1) && input_fail(in, NO_COMMAND));
+}
 
 /* "*3" or "$10". */
 static bool read_number(struct input *in, char kind, int64_t max, int64_t *number)
 {
     struct bytes line;
-    char digits[24] = {0}, *end = digits;
-    if (!input_line(in, &line))
+    if (!read_line(in, &line))
         return false;
-    if (line.size > 1 && line.size < sizeof(digits) && *(const char *)line.data == kind) {
-        memcpy(digits, bytes_data(line) + 1, line.size - 1);
-        *number = strtoll(digits, &end, 10);
-    }
-    return (end != digits && *end == '\0' && *number >= 0 && *number <= max) ||
-           input_fail(in, "a command is expected, and this is none");
+    return (line.size > 1 && *(const char *)line.data == kind &&
+            bytes_to_int64(bytes_from(line, 1), number) && *number >= 0 && *number <= max) ||
+           input_fail(in, NO_COMMAND);
+}
+
+/* After a loss of power a file may end in zeros, from the middle of a word on. */
+static bool read_word_end(struct input *in)
+{
+    struct bytes line;
+    return read_line(in, &line) && (line.size == 0 || input_fail(in, NO_COMMAND));
 }
 
 static void take_name(struct bytes word, char name[static COMMAND_NAME_SIZE])
@@ -54,7 +69,7 @@ bool command_next(struct input *in, struct buf *raw, char name[static COMMAND_NA
         } else if (right) {
             right = input_skip(in, (uint64_t)size);
         }
-        right = right && input_skip(in, 2);
+        right = right && read_word_end(in);
     }
     in->copy = NULL;
     return right;

@@ -203,6 +203,22 @@ def a_manifest_is_never_guessed() -> None:
         assert "0 keys and commands" in run_import(home / "new.aof", *to)
 
 
+def a_damaged_command_of_an_aof_is_never_run() -> None:
+    with Cluster(1) as cluster:
+        cluster.form()
+        node, log = cluster.nodes[0], Path(cluster.directory, "log.aof")
+        node.call("FLUSHALL")
+        first, second = encode(["SET", "key", "first"]), encode(["SET", "key", "second"])
+        for whole, damaged in ((b"ond\r\n", bytes(5)), (b"$6\r", b"$6\0"), (b"$6\r", b"$6"), (b"$6", b"$06"), (b"$6", b"$+6")):
+            log.write_bytes(first + second.replace(whole, damaged) + first)
+            assert "a command is expected" in run_import(log, "--to", url_of(cluster), status=1)
+            assert node.call("DBSIZE") == 0
+        for torn in (second[:-5] + bytes(4000), second[:-5] + bytes(5), second[:-1], second[:-9]):
+            log.write_bytes(first + torn)
+            assert "its last command" in run_import(log, "--to", url_of(cluster))
+            assert node.call("GETDEL", "key") == b"first"
+
+
 def a_wrong_file_of_users_is_named_before_a_key_is_sent() -> None:
     with Cluster(1) as cluster:
         cluster.form()
@@ -267,4 +283,5 @@ TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_fil
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
          a_node_may_restart_or_close_connections_while_the_source_is_quiet, failures_and_restarts_are_handled_without_batches_too,
          a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing,
-         keys_of_a_refused_database_go_into_no_other, an_import_waits_for_a_busy_script, functions_that_changed_their_library_are_replaced]
+         keys_of_a_refused_database_go_into_no_other, an_import_waits_for_a_busy_script, functions_that_changed_their_library_are_replaced,
+         a_damaged_command_of_an_aof_is_never_run]
