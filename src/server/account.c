@@ -8,7 +8,7 @@
 static struct slowlog_phases phases_now(const struct server *s)
 {
     struct shard_times t;
-    if (!shard_times(s->shard, &t))
+    if (s->shard == NULL || !shard_times(s->shard, &t))
         return (struct slowlog_phases){0};
     const uint64_t persisted_us = node_persisted_us(s->node, t.index);
     return (struct slowlog_phases){

@@ -185,4 +185,12 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
         check_sound(cluster.nodes[0])  # or no node could join by a snapshot
 
 
-TESTS = [any_command_in_any_place_leaves_the_nodes_alive_and_equal]
+def a_node_in_no_cluster_has_a_slow_log() -> None:
+    with Cluster(2, namespaces=False, options=["--slowlog-log-slower-than", "0"]) as cluster:
+        node = cluster.nodes[1]
+        node.start()
+        assert node.call("ECHO", "slow") == b"slow"
+        assert [b"ECHO", b"slow"] in [entry[3] for entry in node.call("SLOWLOG", "GET")]
+
+
+TESTS = [any_command_in_any_place_leaves_the_nodes_alive_and_equal, a_node_in_no_cluster_has_a_slow_log]
