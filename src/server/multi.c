@@ -31,6 +31,8 @@ enum dispatch multi_queue(struct incoming *in)
         session->has_failed = true;
         return dispatch_now(in);
     }
+    if (in->conn->server->shard == NULL) /* it runs every transaction, also of local commands */
+        return dispatch_reject(in, REFUSAL_NO_CLUSTER_TEXT);
     if (!in->conn->is_mover && is_out_of_memory(in->conn->server)) /* MIGRATE makes room */
         return dispatch_reject(in, "OOM command not allowed when used memory > 'maxmemory'.");
     struct request request = dispatch_as_request(in, session->multi_db);

@@ -135,9 +135,7 @@ const char *refusal_state(const struct conn *conn, const struct command *c)
     if ((c->flags & CMD_PUBSUB) && refusal_is_for_good(s))
         return why_out_of_service(s);
     if (!s->is_ready && needs_state(c))
-        return s->shard == NULL
-                   ? "LOADING this node belongs to no cluster yet: RAFT ADD it on a member"
-                   : SHARD_LOADING_TEXT;
+        return s->shard == NULL ? REFUSAL_NO_CLUSTER_TEXT : SHARD_LOADING_TEXT;
     if (lacks_level(conn, c))
         return LEVEL_TEXT;
     if (refusal_lacks_space(s, c->flags))

@@ -12,6 +12,9 @@ struct command;
 struct conn;
 struct server;
 
+#define REFUSAL_NO_CLUSTER_TEXT \
+    "LOADING this node belongs to no cluster yet: RAFT ADD it on a member"
+
 /* Why the state cannot be asked or changed by this command just now; NULL: it can. */
 const char *refusal_state(const struct conn *conn, const struct command *c);
 /* The node is removed or quarantined: it will hear of no more writes or messages. */

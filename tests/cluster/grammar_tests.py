@@ -5,12 +5,13 @@ AVOW_GRAMMAR_SEED and AVOW_GRAMMAR_ROUNDS choose another or a longer run."""
 from __future__ import annotations
 
 import collections
+import contextlib
 import os
 import random
 import socket
 from typing import Any
 
-from avow import Client, Cluster, Node
+from avow import Client, Cluster, Node, ReplyError
 from backup_tests import archived, backup, check
 from bulk_tests import check_sound
 from config_tests import refused
@@ -193,4 +194,22 @@ def a_node_in_no_cluster_has_a_slow_log() -> None:
         assert [b"ECHO", b"slow"] in [entry[3] for entry in node.call("SLOWLOG", "GET")]
 
 
-TESTS = [any_command_in_any_place_leaves_the_nodes_alive_and_equal, a_node_in_no_cluster_has_a_slow_log]
+def a_node_in_no_cluster_outlives_any_command_also_in_a_transaction() -> None:
+    with Cluster(2, namespaces=False, options=[*OPTIONS, "--slowlog-log-slower-than", "0"]) as cluster:
+        node = cluster.nodes[1]
+        node.start()
+        client = send(node, [])
+        client.call("MULTI")
+        assert "belongs to no cluster" in refused(client, "INFO")
+        assert "EXECABORT" in refused(client, "EXEC")
+        known = commands(client.call("COMMAND", "DOCS"))
+        drawer = Drawer(random.Random(SEED), sorted({facts["group"].decode() for facts in known.values()}))
+        for name in sorted(known):
+            words = drawer.command(name, known[name])
+            with contextlib.suppress(ReplyError):  # of its PING
+                run_to_the_end(node, [["MULTI"], words, ["EXEC"], words])
+            assert node.call("ECHO", "alive") == b"alive", words
+
+
+TESTS = [any_command_in_any_place_leaves_the_nodes_alive_and_equal, a_node_in_no_cluster_has_a_slow_log,
+         a_node_in_no_cluster_outlives_any_command_also_in_a_transaction]
