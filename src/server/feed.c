@@ -390,6 +390,7 @@ void feed_begin(struct server *s, struct conn *c, struct exec *x)
 {
     if (local_refuse_in_exec(x))
         return;
+    local_speak(s, x);
     if (c->feed != NULL || s->shard == NULL || s->saving.is_running || follow_source(s) != NULL) {
         reply_error(x, "NOMASTERLINK this node writes an RDB file, or follows another server, or "
                        "belongs to no cluster yet: ask again");

@@ -190,3 +190,11 @@ bool local_refuse_in_exec(struct exec *x)
     reply_errorf(x, "ERR '%s' cannot wait inside a transaction", x->command->name);
     return true;
 }
+
+void local_speak(struct server *s, struct exec *x)
+{
+    if (s->running == NULL || x->reply.out == NULL)
+        return;
+    s->running->is_silent = false;
+    x->reply.out = slot_out(s->running);
+}

@@ -21,6 +21,8 @@ void local_execute(struct server *s, struct conn *c, struct exec *x);
 void local_with_status(struct server *s, struct conn *c, struct exec *x, local_run *finish);
 /* A command that cannot wait inside EXEC says so and returns true. */
 bool local_refuse_in_exec(struct exec *x);
+/* The reply comes even when replies are switched off, as in Redis. */
+void local_speak(struct server *s, struct exec *x);
 
 
 /* What MONITOR shows of a command: where and whose ("lua": a script's) it was. */

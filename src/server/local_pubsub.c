@@ -15,15 +15,6 @@ static const char *const subscribed_words[TOPIC_KINDS] = {"subscribe", "psubscri
 static const char *const unsubscribed_words[TOPIC_KINDS] = {"unsubscribe", "punsubscribe",
                                                             "sunsubscribe"};
 
-/* These replies come even when replies are switched off, as in Redis. */
-static void speak(struct server *s, struct exec *x)
-{
-    if (s->running == NULL || x->reply.out == NULL)
-        return;
-    s->running->is_silent = false;
-    x->reply.out = slot_out(s->running);
-}
-
 static void confirm(struct conn *c, struct exec *x, enum topic_kind kind, const char *word,
                     const struct bytes *name)
 {
@@ -42,7 +33,7 @@ static void confirm(struct conn *c, struct exec *x, enum topic_kind kind, const 
 
 static void subscribe(struct server *s, struct conn *c, struct exec *x, enum topic_kind kind)
 {
-    speak(s, x);
+    local_speak(s, x);
     for (uint32_t i = 1; i < x->arg_count; i++) {
         if (c->is_sentinel && x->args[i].size > SENTINEL_CHANNEL_MAX) {
             reply_errorf(x, "ERR a Sentinel's channel has at most %d bytes", SENTINEL_CHANNEL_MAX);
@@ -59,7 +50,7 @@ static void subscribe(struct server *s, struct conn *c, struct exec *x, enum top
 
 static void unsubscribe(struct server *s, struct conn *c, struct exec *x, enum topic_kind kind)
 {
-    speak(s, x);
+    local_speak(s, x);
     for (uint32_t i = 1; i < x->arg_count; i++) {
         pubsub_unsubscribe(c, kind, x->args[i]);
         confirm(c, x, kind, unsubscribed_words[kind], &x->args[i]);

@@ -48,6 +48,8 @@ static void save_and(struct server *s, struct exec *x, local_run *finish)
 {
     if (local_refuse_in_exec(x) || refuse_save(s, x))
         return;
+    if (finish != NULL) /* a file follows */
+        local_speak(s, x);
     struct pending *p = pending_new(s, x, PENDING_SAVE, finish);
     if (pending_save(s, p))
         return;

@@ -169,5 +169,18 @@ def a_replica_whose_save_fails_asks_once_a_second() -> None:
             check_replicas(Client(node.address), replicas)
 
 
+def a_client_that_wants_no_replies_gets_its_file_and_leaves_nothing() -> None:
+    with Cluster(1) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        for mode, words in (("OFF", ["SYNC"]), ("SKIP", ["SYNC"]), ("OFF", ["PSYNC", "?", "-1"])):
+            client = Client(node.address, 20)
+            client.send("CLIENT", "REPLY", mode)
+            client.send(*words)
+            with client.socket, client.socket.makefile("rb") as stream:
+                assert any(line.startswith(b"$") for line in stream) and stream.read(5) == b"REDIS"
+            wait_until(lambda: node.info("clients")["connected_clients"] == "1", "its connection stays")
+
+
 TESTS = [everyday_changes_of_large_values_go_once_and_not_whole, any_write_on_large_values_reaches_stock_replicas,
-         a_replica_whose_save_fails_asks_once_a_second]
+         a_replica_whose_save_fails_asks_once_a_second, a_client_that_wants_no_replies_gets_its_file_and_leaves_nothing]
