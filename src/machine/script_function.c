@@ -389,10 +389,6 @@ static void function_load(struct machine *m, struct exec *x)
         policy = POLICY_REPLACE;
     }
     const struct bytes source = x->args[x->arg_count - 1];
-    if (x->arg_count == 3 && arg_is(x, 2, "replace") && source.size == 7) {
-        reply_error(x, "ERR Function code is missing");
-        return;
-    }
     struct buf error = {0};
     struct bytes name;
     const uint64_t changes = function_index_changes(m->functions);
@@ -519,7 +515,7 @@ static bool read_libraries(struct exec *x, struct rdb_value *v)
     case RDB_CORRUPT:
     case RDB_TOO_MANY:
     case RDB_TOO_LARGE:
-        reply_error(x, "ERR failed loading the given functions payload");
+        reply_error(x, "ERR Failed loading library payload");
         return false;
     }
     panic("no such result");
