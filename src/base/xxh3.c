@@ -4,6 +4,7 @@
 #include "base/xxh3.h"
 
 #include "base/encode.h"
+#include "base/panic.h"
 
 #define PRIME32_1 0x9e3779b1u
 #define PRIME32_2 0x85ebca77u
@@ -193,17 +194,6 @@ static struct xxh3_wide multiply(uint64_t a, uint64_t b)
     return (struct xxh3_wide){(uint64_t)product, (uint64_t)(product >> 64)};
 }
 
-static struct xxh3_wide wide_1_to_3(const uint8_t *data, size_t size)
-{
-    const uint32_t all = data[size - 1] | (uint32_t)size << 8 | (uint32_t)data[0] << 16 |
-                         (uint32_t)data[size / 2] << 24;
-    const uint32_t turned = __builtin_bswap32(all);
-    const uint32_t low = get_le32(secret) ^ get_le32(secret + 4);
-    const uint32_t high = get_le32(secret + 8) ^ get_le32(secret + 12);
-    return (struct xxh3_wide){avalanche_small(low ^ all),
-                              avalanche_small(high ^ (turned << 13 | turned >> 19))};
-}
-
 static struct xxh3_wide wide_4_to_8(const uint8_t *data, size_t size)
 {
     const uint64_t all = get_le32(data) | (uint64_t)get_le32(data + size - 4) << 32;
@@ -277,11 +267,7 @@ static struct xxh3_wide wide_long(const uint8_t *data, size_t size)
 struct xxh3_wide xxh3_wide(struct bytes b)
 {
     const uint8_t *data = b.data;
-    if (b.size == 0)
-        return (struct xxh3_wide){avalanche_small(secret_word(64) ^ secret_word(72)),
-                                  avalanche_small(secret_word(80) ^ secret_word(88))};
-    if (b.size <= 3)
-        return wide_1_to_3(data, b.size);
+    CHECK(b.size >= 4);
     if (b.size <= 8)
         return wide_4_to_8(data, b.size);
     if (b.size <= 16)

@@ -12,6 +12,6 @@ struct xxh3_wide {
 };
 
 uint64_t xxh3(struct bytes b);
-struct xxh3_wide xxh3_wide(struct bytes b);
+struct xxh3_wide xxh3_wide(struct bytes b); /* of at least 4 bytes */
 
 #endif

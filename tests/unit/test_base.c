@@ -21,6 +21,7 @@
 #include "base/sha1.h"
 #include "base/sha256.h"
 #include "base/siphash.h"
+#include "base/xxh3.h"
 
 /* Outcomes of string2ll() in Redis 7.0's util.c and of its tests. */
 static void int64_is_read_as_redis_reads_it(void **state)
@@ -440,6 +441,40 @@ static void siphash_gives_the_values_of_its_paper(void **state)
         assert_true(siphash(key, bytes_of(data, cases[i].size)) == cases[i].hash);
 }
 
+/* Sizes at which it goes another way, against libxxhash 0.8.1. */
+static void xxh3_gives_the_values_of_libxxhash(void **state)
+{
+    (void)state;
+    static const struct {
+        size_t size;
+        uint64_t hash;
+        struct xxh3_wide wide;
+    } cases[] = {
+        {4, 0xd3d60c1519014e89, {0x81a65295de8e7dde, 0xab5c3e7474d809db}},
+        {8, 0xb88dee77f6bf6980, {0xebabbd0695002ff6, 0xe4b9dd0b66ff3c50}},
+        {9, 0x03688dcad730d826, {0x1c69c3f04aaed08c, 0x82ddc95bc7600767}},
+        {16, 0x9da23836adf2be1e, {0x94eaa17b20756f46, 0xddf6c1254d70f767}},
+        {17, 0xf34c3c9cf5a112d1, {0x735fe434ded90c3c, 0x263f67af63088041}},
+        {128, 0x65f3c2c00fa93185, {0xc6bd21ecc865f29f, 0xdd9e5aa9bd51cc9c}},
+        {129, 0x28065c6ec25f5b25, {0x7f4accb76587485b, 0x00433635cf8d872e}},
+        {160, 0xcc592da68fea2254, {0x08d4baacce68f2d0, 0x2282232242346ee6}},
+        {240, 0x4917a75c0ef8eed7, {0xd10beb4e0599e4b3, 0x89e3a0a2ee355d25}},
+        {241, 0x541b19226f0052e8, {0x541b19226f0052e8, 0x75f4da43f23cce5a}},
+        {1024, 0x71bee625238addb4, {0x71bee625238addb4, 0xa3da96fbd6887361}},
+        {1025, 0xd9b414f4e1bbf7ad, {0xd9b414f4e1bbf7ad, 0xa53cd4fd16206676}},
+        {2100, 0xaf1ce3ef861d8cbb, {0xaf1ce3ef861d8cbb, 0x9278dd251c756e8f}},
+    };
+    uint8_t data[2100];
+    for (size_t i = 0; i < sizeof(data); i++)
+        data[i] = (uint8_t)(i * 7 + i / 256);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        const struct bytes b = bytes_of(data, cases[i].size);
+        assert_int_equal(xxh3(b), cases[i].hash);
+        assert_int_equal(xxh3_wide(b).low, cases[i].wide.low);
+        assert_int_equal(xxh3_wide(b).high, cases[i].wide.high);
+    }
+}
+
 /* FIPS 180's examples, and sizes around the ends of a block against sha256sum. */
 static void sha256_gives_the_published_digests(void **state)
 {
@@ -843,6 +878,7 @@ int main(void)
         cmocka_unit_test(crc32c_continues_over_pieces_and_both_ways_agree),
         cmocka_unit_test(siphash_gives_the_values_of_its_paper),
         cmocka_unit_test(sha1_gives_the_published_digests),
+        cmocka_unit_test(xxh3_gives_the_values_of_libxxhash),
         cmocka_unit_test(sha256_gives_the_published_digests),
         cmocka_unit_test(sha256_mac_gives_the_published_codes),
         cmocka_unit_test(base64_gives_the_published_texts_and_reads_no_others),
