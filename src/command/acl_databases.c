@@ -54,10 +54,6 @@ const char *acl_selector_set_databases(struct acl_selector *s, struct bytes rule
 void acl_describe_databases(const struct acl_selector *s, struct buf *text)
 {
     const char *before = "db=";
-    if (!s->some_databases) {
-        buf_append_string(text, "alldbs");
-        return;
-    }
     for (uint32_t db = 0; db < DATABASES_MAX; db++)
         if (s->databases[db / 64] >> db % 64 & 1) {
             buf_printf(text, "%s%u", before, db);

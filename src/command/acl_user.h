@@ -133,7 +133,8 @@ bool acl_selector_allows(const struct acl_selector *s, uint32_t number);
 bool acl_rule_is_of_databases(struct bytes rule);
 /* NULL: done; else why not. */
 const char *acl_selector_set_databases(struct acl_selector *s, struct bytes rule);
-void acl_describe_databases(const struct acl_selector *s, struct buf *text); /* as ACL GETUSER */
+/* As ACL GETUSER, for one with some_databases. */
+void acl_describe_databases(const struct acl_selector *s, struct buf *text);
 bool acl_selector_allows_databases(const struct acl_selector *s, const struct exec *x,
                                    uint32_t *position);
 

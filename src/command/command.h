@@ -188,7 +188,6 @@ const struct command *command_at_level(const struct command *c, uint32_t level);
 const struct command *command_by_name(struct bytes name);
 /* The n-th command of the table, by name; NULL behind the last. */
 const struct command *command_at(size_t n);
-size_t command_count(void);
 
 /* "name" or "container|name". */
 #define COMMAND_NAME_MAX 64

@@ -197,12 +197,6 @@ const struct command *command_at(size_t n)
     return n < table.count ? table.by_name[n] : NULL;
 }
 
-size_t command_count(void)
-{
-    need_table();
-    return table.count;
-}
-
 bool command_is_listed(const struct command *c, uint32_t level)
 {
     return !(c->flags & CMD_UNLISTED) && c->level <= level;
