@@ -262,6 +262,13 @@ static void rules_of_databases_are_checked_and_wait_for_their_level(void **state
                             BYTES("*2\r\n$34\r\nuser default on nopass ~* &* +@all\r\n$73\r\n"
                                   "user u off resetchannels db=1,3 -@all (resetchannels resetdbs "
                                   "-@all +get)\r\n")));
+    world_run_line(&w, "acl setuser u +@all ~* \"db= 1\"");
+    assert_true(bytes_equal(world_run_line(&w, "acl dryrun u get k"),
+                            BYTES("$49\r\nThis user has no permissions to access database 0\r\n")));
+    assert_true(bytes_equal(world_run_line(&w, "acl dryrun u select 4"),
+                            BYTES("$49\r\nThis user has no permissions to access database 4\r\n")));
+    assert_non_null(strstr(arena_string(&w.arena, world_run_line(&w, "acl getuser u")),
+                           "databases\r\n$4\r\ndb=1\r\n"));
     w.level = ACL_LEVEL_DATABASES - 1;
     for (size_t i = 0; i < ARRAY_COUNT(ahead); i++) {
         snprintf(line, sizeof(line), "acl setuser v %s", ahead[i]);

@@ -117,6 +117,35 @@ static void sscan_gives_what_stays_once(void **state)
     check_scan("sscan", "sadd", "srem");
 }
 
+/* A long offset is gone by rank: it has to end where a range of ranks begins. */
+static void a_long_offset_gives_what_a_walk_gives(void **state)
+{
+    (void)state;
+    static const int sizes[] = {100, 700}; /* packed, and in rows */
+    for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
+        const int size = sizes[i], offsets[] = {64, 65, size - 11, size - 10, size};
+        struct world w;
+        world_open(&w, CACHE_BYTES);
+        for (int n = 0; n < size; n++)
+            run(&w, "zadd z %d m%d", n, n);
+        for (size_t n = 0; n < 2 * ARRAY_COUNT(offsets); n++) {
+            const int offset = offsets[n / 2];
+            const char *order = n % 2 == 0 ? "" : "rev";
+            const int rank = 10 + offset;
+            const struct bytes ranks = run(&w, "zrange z %d %d %s", rank, rank + 2, order);
+            char *want = strndup(ranks.data, ranks.size);
+            const struct bytes got =
+                run(&w, "zrange z %d %s byscore %s limit %d 3", n % 2 == 0 ? 10 : size - 11,
+                    n % 2 == 0 ? "+inf" : "-inf", order, offset);
+            assert_string_equal(arena_string(&w.arena, got), want);
+            free(want);
+        }
+        check(&w, "zrange z 0 64 byscore limit 65 1", "*0\r\n");
+        check(&w, "zrange z 1 +inf byscore limit 9223372036854775807 1", "*0\r\n");
+        world_close(&w);
+    }
+}
+
 static void scans_end_behind_the_last_cursor(void **state)
 {
     (void)state;
@@ -354,6 +383,20 @@ static void results_over_apply_rows_max_are_refused(void **state)
     w.settings.apply_rows_max = 3;
     check(&w, "sinterstore d a b", ":1\r\n");
     check(&w, "sdiffstore d b a", ":2\r\n");
+
+    check(&w, "rpush l 1 1 2 1 1 2", ":6\r\n");
+    check(&w, "zadd z 1 a 2 b 3 c 4 d 5 e", ":5\r\n");
+    check(&w, "lrem l 0 1", refusal);
+    check(&w, "lrem l -4 1", refusal);
+    check(&w, "sort l store d", refusal);
+    check(&w, "lmovem l d left left count 2 bulk", refusal);
+    check(&w, "zrangestore d z 0 3", refusal);
+    check(&w, "zremrangebyrank z 0 3", refusal);
+    check(&w, "geosearchstore d z frommember a byradius 1 km", refusal);
+    check(&w, "scard d", ":2\r\n");
+    check(&w, "zcard z", ":5\r\n");
+    check(&w, "lrem l 0 2", ":2\r\n"); /* what goes counts, not what is looked at */
+    check(&w, "llen l", ":4\r\n");
     world_close(&w);
 }
 
@@ -567,6 +610,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hscan_gives_what_stays_once),
         cmocka_unit_test(sscan_gives_what_stays_once),
+        cmocka_unit_test(a_long_offset_gives_what_a_walk_gives),
         cmocka_unit_test(scans_end_behind_the_last_cursor),
         cmocka_unit_test(random_elements_are_drawn_evenly),
         cmocka_unit_test(reads_draw_evenly_from_a_set_that_a_scan_has_drained),

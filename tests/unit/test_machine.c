@@ -4,6 +4,7 @@
 #include "test.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "machine_world.h"
@@ -820,6 +821,47 @@ static void requirepass_is_kept_as_its_hash_from_its_feature_level_on(void **sta
     world_clear(&w);
 }
 
+#define SCANNED 4000
+#define SCANNED_STAYS 2000 /* one in so many */
+
+static void check_paused_scan(const char *scan, const char *add, const char *remove)
+{
+    struct world w;
+    char line[64];
+    world_init(&w, 64 << 20);
+    for (int i = 0; i < SCANNED; i++) {
+        snprintf(line, sizeof(line), "%s m%d 1", add, i);
+        run(&w, line);
+    }
+    world_flush(&w);
+    world_reopen(&w, 64 << 20);
+    for (int i = 0; i < SCANNED; i++) {
+        snprintf(line, sizeof(line), "%s m%d", remove, i);
+        if (i % SCANNED_STAYS != 0)
+            run(&w, line);
+    }
+    unsigned long long cursor = 0;
+    int steps = 0, found = 0;
+    do {
+        snprintf(line, sizeof(line), "%s %llu", scan, cursor);
+        const char *reply = read_now(&w, line);
+        cursor = strtoull(strchr(reply + 4, '\n') + 1, NULL, 10); /* behind "*2\r\n$n\r\n" */
+        for (const char *at = reply; (at = strstr(at, "\nm")) != NULL; at += 2)
+            found |= 1 << atoi(at + 2) / SCANNED_STAYS;
+        assert_true(++steps < 20);
+    } while (cursor != 0);
+    assert_true(steps > 1); /* although fewer are left than one step gives */
+    assert_int_equal(found, (1 << SCANNED / SCANNED_STAYS) - 1);
+    world_clear(&w);
+}
+
+static void a_scan_pauses_among_deleted_rows_and_misses_nothing(void **state)
+{
+    (void)state;
+    check_paused_scan("SCAN", "SET", "DEL");
+    check_paused_scan("HSCAN h", "HSET h", "HDEL h");
+}
+
 /* A script may store the cursor, and older versions know no shortcut to a tag's slot. */
 static void a_scan_in_an_entry_walks_all_slots(void **state)
 {
@@ -895,6 +937,7 @@ int main(void)
         cmocka_unit_test(what_is_unknown_or_malformed_stops_the_node),
         cmocka_unit_test(a_skipped_entry_is_refused_to_its_clients_and_passed),
         cmocka_unit_test(the_newest_configuration_is_kept),
+        cmocka_unit_test(a_scan_pauses_among_deleted_rows_and_misses_nothing),
         cmocka_unit_test(a_scan_in_an_entry_walks_all_slots),
         cmocka_unit_test(writes_go_on_after_maxmemory_was_lowered_by_much),
     };

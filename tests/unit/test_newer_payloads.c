@@ -146,6 +146,19 @@ static void types_that_are_not_here_are_refused_by_name(void **state)
     world_close(&w);
 }
 
+static void below_level_6_a_consumer_owns_what_was_given_back(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, 64 << 20);
+    w.level = 5;
+    check(restore(&w, bytes_of(STREAM_8_RELEASED, sizeof(STREAM_8_RELEASED))), "+OK\r\n", "XNACK");
+    check(world_run_line(&w, "xpending k g1"),
+          "*4\r\n:3\r\n$3\r\n1-1\r\n$3\r\n3-1\r\n*2\r\n*2\r\n$2\r\nc1\r\n$1\r\n2\r\n"
+          "*2\r\n$6\r\nnacked\r\n$1\r\n1\r\n", "XNACK");
+    world_close(&w);
+}
+
 /* Older members would refuse it, and come to another state. */
 static void below_their_feature_level_they_are_refused(void **state)
 {
@@ -297,6 +310,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(payloads_of_newer_servers_are_taken),
         cmocka_unit_test(types_that_are_not_here_are_refused_by_name),
+        cmocka_unit_test(below_level_6_a_consumer_owns_what_was_given_back),
         cmocka_unit_test(below_their_feature_level_they_are_refused),
         cmocka_unit_test(damaged_payloads_are_refused),
         cmocka_unit_test(a_node_of_id_zero_is_refused),

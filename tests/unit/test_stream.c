@@ -346,6 +346,26 @@ static void forgotten_ids_of_producers_are_not_looked_up(void **state)
     world_close(&w);
 }
 
+/* An XADD forgets only a few expired ids, so the row of the one it names may still be there. */
+static void an_expired_id_is_taken_again_before_its_row_goes(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, CACHE_BYTES);
+    run(&w, "config set newer-replies yes");
+    for (int i = 0; i < 30; i++)
+        run(&w, "xadd s idmp p %d * f v", i);
+    w.clock_ms += 200000;
+    for (int again = 0; again < 2; again++) {
+        run(&w, "xadd s idmp p 20 * f v"); /* with later ids of its producer behind it */
+        run(&w, "xadd s idmp p 29 * f v");
+        assert_int_equal(number(&w, "xlen s"), 32);
+    }
+    const char *reply = arena_string(&w.arena, run(&w, "xinfo stream s"));
+    assert_non_null(strstr(reply, "pids-tracked\r\n:1\r\n$12\r\niids-tracked\r\n:2\r\n"));
+    world_close(&w);
+}
+
 /* A command that would deliver more than the setting allows says so and changes nothing. */
 static void what_is_too_much_is_refused(void **state)
 {
@@ -419,6 +439,7 @@ int main(void)
         cmocka_unit_test(digests_know_groups_but_no_numbers),
         cmocka_unit_test(deleted_rows_are_not_walked),
         cmocka_unit_test(forgotten_ids_of_producers_are_not_looked_up),
+        cmocka_unit_test(an_expired_id_is_taken_again_before_its_row_goes),
         cmocka_unit_test(what_is_too_much_is_refused),
         cmocka_unit_test(trimming_passes_a_node_whose_last_id_was_taken_back),
     };

@@ -544,6 +544,28 @@ static void waiters_are_rows_like_any_other(void **state)
     world_end(w);
 }
 
+/* An installed state comes with no entry that would say which keys have changed. */
+static void a_reader_is_served_from_an_installed_state(void **state)
+{
+    (void)state;
+    struct world *w = world_begin();
+    wait_to_read(w, "XREAD BLOCK 700 STREAMS s 0", ACL_DEFAULT_USER);
+    wait_to_read(w, "XREAD BLOCK 700 STREAMS s 5", ACL_DEFAULT_USER);
+    wait_to_read(w, "XREAD BLOCK 700 STREAMS none 0", ACL_DEFAULT_USER);
+    struct machine *own = w->m;
+    w->m = machine_new_without_clients(w->k);
+    apply_as(w, "XADD s 1-1 f v", (struct name){2, 1, 1});
+    machine_free(w->m);
+    w->m = own;
+    machine_reload(w->m);
+    assert_string_equal(take_served(w), "");
+    machine_readers_serve(w->m);
+    assert_string_equal(take_served(w),
+                        "0:*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n1-1\r\n*2\r\n$1\r\nf\r\n"
+                        "$1\r\nv\r\n|");
+    world_end(w); /* with two that still wait */
+}
+
 /* One waiter, however often it names a key, and one name for two databases. */
 static void a_key_named_twice_is_one(void **state)
 {
@@ -612,6 +634,7 @@ int main(void)
         cmocka_unit_test(in_a_new_term_nothing_is_given_to_who_may_be_dead),
         cmocka_unit_test(an_origin_that_lives_asks_again),
         cmocka_unit_test(waiters_are_rows_like_any_other),
+        cmocka_unit_test(a_reader_is_served_from_an_installed_state),
         cmocka_unit_test(a_key_named_twice_is_one),
         cmocka_unit_test(what_waits_is_bounded),
     };
