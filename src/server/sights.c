@@ -12,7 +12,7 @@ struct sights {
 
     /* the consensus half's */
     uint64_t window_us;
-    uint32_t control, data; /* of this window */
+    uint32_t control, election, data; /* of this window */
 };
 
 struct sights *sights_new(void)
@@ -44,18 +44,25 @@ struct sight_port sights_port(struct sights *s)
 
 static bool is_control(enum sight_kind kind)
 {
-    return kind <= SIGHT_TIMEOUT_NOW;
+    return kind == SIGHT_HEARTBEAT || kind == SIGHT_HEARTBEAT_REPLY;
 }
 
-/* State is rare by itself. Data leaves the room of signs of life alone, and the other way round. */
+static bool is_of_election(enum sight_kind kind)
+{
+    return kind <= SIGHT_VOTE_REPLY || kind == SIGHT_TIMEOUT_NOW;
+}
+
+/* State is rare by itself. No sort of message takes the room of another. */
 static bool has_room(struct sights *s, enum sight_kind kind, uint64_t now_us)
 {
     if (kind == SIGHT_STATE)
         return true;
     if (now_us >= s->window_us + SIGHTS_WINDOW_US) {
         s->window_us = now_us;
-        s->control = s->data = 0;
+        s->control = s->election = s->data = 0;
     }
+    if (is_of_election(kind))
+        return s->election++ < SIGHTS_ELECTION_MAX;
     return is_control(kind) ? s->control++ < SIGHTS_CONTROL_MAX : s->data++ < SIGHTS_DATA_MAX;
 }
 

@@ -13,9 +13,10 @@
 #include "node/ports.h"
 
 #define SIGHTS_WINDOW_US 100000
-#define SIGHTS_CONTROL_MAX 12 /* votes and signs of life of a window, */
-#define SIGHTS_DATA_MAX 8     /* and what carries data: 200 a second together */
-#define SIGHTS_KEPT_MAX 1024  /* until they are taken */
+#define SIGHTS_CONTROL_MAX 12  /* signs of life of a window, */
+#define SIGHTS_DATA_MAX 8      /* and what carries data: 200 a second together */
+#define SIGHTS_ELECTION_MAX 32 /* and votes, which are rare: both rounds among nine voters */
+#define SIGHTS_KEPT_MAX 1024   /* until they are taken */
 
 struct sights;
 

@@ -39,6 +39,24 @@ static void a_window_has_room_for_so_many_of_each_sort(void **state)
     sights_free(s);
 }
 
+/* As after a stall: the heartbeats that waited come at once, and then the election. */
+static void heartbeats_leave_room_for_an_election(void **state)
+{
+    (void)state;
+    static struct seen seen[SIGHTS_KEPT_MAX];
+    struct sights *s = sights_new();
+    const struct sight heartbeat = sight_of(SIGHT_HEARTBEAT), vote = sight_of(SIGHT_VOTE);
+    for (uint64_t window = 1; window <= 2; window++) {
+        for (int i = 0; i < 1000; i++)
+            sights_saw(s, &heartbeat, window * SIGHTS_WINDOW_US);
+        assert_int_equal(take_all(s, seen), SIGHTS_CONTROL_MAX);
+        for (int i = 0; i < 1000; i++)
+            sights_saw(s, &vote, window * SIGHTS_WINDOW_US);
+        assert_int_equal(take_all(s, seen), SIGHTS_ELECTION_MAX);
+    }
+    sights_free(s);
+}
+
 static void what_nobody_takes_is_left_out_and_counted(void **state)
 {
     (void)state;
@@ -76,6 +94,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_window_has_room_for_so_many_of_each_sort),
+        cmocka_unit_test(heartbeats_leave_room_for_an_election),
         cmocka_unit_test(what_nobody_takes_is_left_out_and_counted),
         cmocka_unit_test(who_looks_anew_sees_nothing_old),
     };
