@@ -8,11 +8,12 @@ import re
 import resource
 import shutil
 import socket
+import statistics
 import subprocess
 import threading
 import time
 
-from avow import ONE_LEADER, SERVER, Client, Cluster, ReplyError, Skipped, free_ports, is_sanitized
+from avow import ONE_LEADER, SERVER, Client, Cluster, Node, ReplyError, Skipped, free_ports, is_sanitized
 from input_tests import fails_with, half_closed, talk
 
 CLIENTS_MAX = 256  # HTTP_CLIENTS_MAX
@@ -985,24 +986,35 @@ class Listener:
 def messages_and_states_are_told_as_they_happen():
     with HttpCluster(options=ONE_LEADER) as cluster:
         leader = cluster.leader()
+        began = time.time()
         listeners = {node.number: Listener(node) for node in cluster.nodes}
-        time.sleep(3)
+        wait_until(lambda: all(listener.events("state") for listener in listeners.values()))
         for number, listener in listeners.items():
             states = listener.events("state")
-            assert states and states[0]["node"] == number, listener.text[:500]
+            assert states[0]["node"] == number, listener.text[:500]
             assert states[0]["leader"] == leader.number
             assert states[0]["role"] == ("leader" if number == leader.number else "follower")
-        told = listeners[leader.number].events("message")
-        for peer in cluster.nodes:
-            if peer is leader:
-                continue
-            sent = [m for m in told if m["kind"] == "heartbeat" and m["to"] == peer.number and m["dir"] == "out"]
-            assert len(sent) > (10 if is_sanitized() else 40), "%d heartbeats in 3 s" % len(sent)
+        leader.call("SET", "heard", "1")  # all listen by now, so both ends tell the heartbeats that follow this entry
+        mark = int(leader.info("raft")["raft_commit_index"])
+
+        def heartbeats(node: Node, way: str, peer: Node, index: int = 0) -> list[dict[str, int]]:
+            return [m for m in listeners[node.number].events("message")
+                    if m["kind"] == "heartbeat" and m["dir"] == way and m["index"] >= index and (way == "in" or m["to"] == peer.number)]
+
+        def are_told_by_both(peer: Node) -> bool:
+            """Those that come at once after a stall are dropped in part."""
+            counts = len(heartbeats(leader, "out", peer, mark)), len(heartbeats(peer, "in", peer, mark))
+            dropped = sum(event["count"] for node in (leader, peer) for event in listeners[node.number].events("dropped"))
+            return min(counts) > 40 and max(counts) - min(counts) < 10 + dropped
+
+        for peer in cluster.followers():
+            wait_until(lambda: are_told_by_both(peer))
+            sent = heartbeats(leader, "out", peer)
+            gaps_ms = [(b["t"] - a["t"]) / 1000 for a, b in zip(sent, sent[1:])]
+            assert statistics.median(gaps_ms) < (300 if is_sanitized() else 75), gaps_ms
             assert all(m["index"] >= 3 for m in sent), sent[:3]  # what is committed
-            taken = [m for m in listeners[peer.number].events("message") if m["kind"] == "heartbeat" and m["dir"] == "in"]
-            assert abs(len(taken) - len(sent)) < 10, (len(taken), len(sent))
-            assert all(m["from"] == leader.number and m["to"] == peer.number for m in taken)
-        assert all(abs(m["t"] / 1e6 - time.time()) < 10 for m in told)
+            assert all(m["from"] == leader.number and m["to"] == peer.number for m in heartbeats(peer, "in", peer))
+        assert all(began - 5 < m["t"] / 1e6 < time.time() + 5 for m in listeners[leader.number].events("message"))
         before = len(listeners[leader.number].events("message"))
         leader.call("SET", "seen", "1")
         wait_until(lambda: any(m["kind"] == "append" and m["entries"] == 1
