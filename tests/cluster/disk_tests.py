@@ -6,7 +6,7 @@ import tempfile
 import shutil
 import time
 
-from avow import Client, Cluster, ReplyError, Skipped, is_sanitized, run, run_quietly
+from avow import ONE_LEADER, Client, Cluster, ReplyError, Skipped, is_sanitized, run, run_quietly
 
 SMALL = ["--disk-reserve", "128mb", "--cache-size", "32mb"]
 VALUE = 100000
@@ -185,7 +185,7 @@ def a_full_disk_refuses_writes_and_loses_nothing():
 
 @needs_mounts
 def a_leader_with_a_full_disk_hands_over_and_catches_up_later():
-    cluster = Cluster(options=SMALL)
+    cluster = Cluster(options=[*SMALL, *ONE_LEADER])
     first = cluster.nodes[0]
     with SmallDisk(first.home, 320) as disk:
         try:

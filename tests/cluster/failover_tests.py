@@ -15,10 +15,11 @@ import sys
 import threading
 import time
 
-from avow import Client, Cluster, ReplyError, Skipped, can_use_namespaces, is_sanitized, free_ports
+from avow import ONE_LEADER, Client, Cluster, ReplyError, Skipped, can_use_namespaces, is_sanitized, free_ports
 
 TIMES = 10
 MEDIAN_MS_MAX = 500  # in make check-cluster, whatever else the machine does
+ELECTION_IN_2_S = ("--election-ticks", "100")  # at the latest; not for a stall of less than a second
 
 
 class Writer(threading.Thread):
@@ -113,7 +114,7 @@ def leader_goes(cluster, kind):
 
 def measure(name, times=TIMES):
     """The silences, sorted."""
-    with Cluster() as cluster:
+    with Cluster(options=ONE_LEADER if name == "transfer" else ()) as cluster:  # an election would fail RAFT TRANSFER
         if name == "cable" and not cluster.namespaces:
             raise Skipped("needs root for network namespaces")
         cluster.form()
@@ -158,7 +159,7 @@ def a_dead_link_is_replaced_in_bounded_time():
     its own time-outs; the others go on in the same term; when the link is back, so is the follower."""
     if not can_use_namespaces():
         raise Skipped("needs root for network namespaces")
-    with Cluster(steady_disk=True) as cluster:
+    with Cluster(options=ELECTION_IN_2_S, steady_disk=True) as cluster:
         cluster.form()
         leader = cluster.leader()
         term = leader.info("raft")["raft_term"]
@@ -244,13 +245,13 @@ def large_pipelines_do_not_unseat_the_leader():
 
 def a_command_that_takes_long_costs_no_term():
     """Others are heard and answered meanwhile (D19), and write through any other node."""
-    with Cluster(3, steady_disk=True) as cluster:
+    with Cluster(3, options=ELECTION_IN_2_S, steady_disk=True) as cluster:
         cluster.form()
         leader = cluster.leader()
         term = leader.info("raft")["raft_term"]
         for node in cluster.nodes:
             other = next(n for n in cluster.nodes if n is not node)
-            sleeper = threading.Thread(target=lambda: node.call("DEBUG", "SLEEP", "2", timeout=30))
+            sleeper = threading.Thread(target=lambda: node.call("DEBUG", "SLEEP", "3", timeout=30))
             sleeper.start()
             time.sleep(0.1)
             while sleeper.is_alive():

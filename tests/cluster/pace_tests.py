@@ -4,7 +4,7 @@ import select
 import time
 
 import shim
-from avow import Client, Cluster, Node, ReplyError, patience
+from avow import ONE_LEADER, Client, Cluster, Node, ReplyError, patience
 from disk_tests import SmallDisk, needs_mounts
 
 
@@ -25,13 +25,14 @@ def with_a_set(cluster: Cluster) -> Node:
 def a_leader_writes_no_faster_than_its_followers_apply() -> None:
     with Cluster(3, namespaces=False, steady_disk=True) as cluster:
         leader = with_a_set(cluster)
-        for node in cluster.followers():
+        others = [node for node in cluster.nodes if node is not leader]
+        for node in others:
             slow_down(cluster, node)
         client, end = Client(leader.address), time.monotonic() + patience(60)
         while int(leader.info("raft")["raft_paced_ms"]) < 500:
             assert time.monotonic() < end, "it is never slowed"
             assert client.call("SUNIONSTORE", "copy", "set") == 2000
-        for node in cluster.followers():
+        for node in others:
             node.terminate()
             node.start()
         cluster.check_equal()
@@ -41,7 +42,7 @@ def a_node_with_a_backlog_tells_its_clients_so() -> None:
     """Apply fills its cache again after each flush, which must not keep it from reading them."""
     with Cluster(3, namespaces=False, steady_disk=True) as cluster:
         leader = with_a_set(cluster)
-        node = cluster.followers()[0]
+        node = next(node for node in cluster.followers() if node is not leader)
         slow_down(cluster, node)
         client, writer = Client(node.address), Client(leader.address)
         node.pause()
@@ -69,7 +70,7 @@ def a_node_with_a_backlog_tells_its_clients_so() -> None:
 
 
 def the_leader_names_a_node_that_stays_late() -> None:
-    with Cluster(3, namespaces=False, steady_disk=True) as cluster:
+    with Cluster(3, namespaces=False, steady_disk=True, options=ONE_LEADER) as cluster:
         leader = with_a_set(cluster)
         node = cluster.followers()[0]
         finding = "Node %s has been late in applying the log" % node.info("raft")["raft_node_id"]

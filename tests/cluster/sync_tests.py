@@ -3,7 +3,7 @@ import random
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from avow import Client, Cluster, Node, fresh_seed, patience
+from avow import ONE_LEADER, Client, Cluster, Node, fresh_seed, patience
 from bad_disk_tests import log_count, with_bad_disks
 from http_tests import HttpCluster, order
 from shim import HANG, LIE, SYNC, BadDisk
@@ -56,7 +56,7 @@ def only_who_has_nothing_but_writes_syncs_in_place() -> None:
             assert [client.receive() for _ in range(100)][-1] == 100 * (batch + 1)
         counts = [in_place(node) - count for node, count in zip(cluster.nodes, before)]
         assert max(counts) < 50, counts
-    with_bad_disks(scenario)
+    with_bad_disks(scenario, options=ONE_LEADER)
 
 
 def with_one_thread_no_sync_is_in_place() -> None:
@@ -108,11 +108,13 @@ def a_single_voter_leaves_syncs_to_the_log_writer_while_others_read() -> None:
 
 
 def hang_in_place(cluster: Cluster, victim: Node, meanwhile) -> bool:
-    """Its next sync hangs, and its clients are served all the same. Whether that one was the main thread's."""
+    """Its next sync hangs, and its clients are served all the same. Whether that one was the main thread's.
+    For ONE_LEADER: in a new term it would serve nobody until that is on its disk."""
     make_quick(cluster)
     client = Client(victim.address, patience(5))
     for _ in range(100):
         count = client.call("INCR", "n")
+    cluster.wait_persisted()
     time.sleep(QUIET_SECONDS)
     before = victim.info("raft")
     time.sleep(QUIET_SECONDS)
@@ -136,7 +138,7 @@ def clients_are_served_while_a_sync_in_place_hangs() -> None:
             assert any(hang_in_place(cluster, choose(), lambda: None) for _ in range(10)), "none was in place"
         cluster.check_equal()
         cluster.check_logs()
-    with_bad_disks(scenario)
+    with_bad_disks(scenario, options=ONE_LEADER)
 
 
 def a_node_begins_to_stop_while_its_sync_hangs() -> None:
@@ -151,7 +153,7 @@ def a_node_begins_to_stop_while_its_sync_hangs() -> None:
         assert victim.process.wait(20) == 0
         victim.start()
         cluster.check_equal()
-    with_bad_disks(scenario)
+    with_bad_disks(scenario, options=ONE_LEADER)
 
 
 def the_threads_change_places_again_and_again() -> None:
