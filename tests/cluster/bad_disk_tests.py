@@ -208,6 +208,7 @@ def a_disk_that_lies_about_syncs_is_found_out():
         for i in range(50):
             assert cluster.leader().call("SET", "lie:%d" % i, i) == b"OK"
         cluster.check_equal()
+        cluster.wait_persisted()
         number = victim.info("raft")["raft_node_id"]
         victim.kill()
         assert victim.disk.lose_power() > 0
@@ -242,6 +243,7 @@ def flipped_bits_in_the_log_are_not_believed():
             cluster.nodes[0].call("SET", "bits:%d" % i, "x" * 100)
         victim = cluster.followers()[0]
         cluster.check_equal()
+        cluster.wait_persisted()
         number = victim.info("raft")["raft_node_id"]
         victim.kill()
         newest = files_of(victim, "log", ".log")[-1]
@@ -264,7 +266,7 @@ def damaged_state(harm):
         cluster.check_equal()
         victim = cluster.followers()[0]
         number = victim.info("raft")["raft_node_id"]
-        assert int(victim.info("raft")["raft_log_first_index"]) > 1, "its log was not cut: it needs nobody's snapshot"
+        wait_for("its log was not cut: it needs nobody's snapshot", lambda: int(victim.info("raft")["raft_log_first_index"]) > 1, 20)
         with Load(cluster) as load:
             load.wait_progress()
             harm(cluster, victim)
@@ -296,6 +298,14 @@ def read_all(node):
         pass
 
 
+def read_until_it_ends(node: Node) -> None:
+    """It may not listen or serve yet."""
+    def has_ended() -> bool:
+        read_all(node)
+        return not node.running()
+    wait_for("it reads all and goes on", has_ended, 30)
+
+
 def flip_rows(node):
     """In each block of each file: after a kill, some of the files may be of before a compaction and never read."""
     generation = open(os.path.join(node.home, "state", "CURRENT")).read().strip()
@@ -309,9 +319,7 @@ def flipped_bits_in_rows_are_found_and_the_state_is_made_anew():
         victim.kill()
         flip_rows(victim)
         victim.start(wait=False)
-        time.sleep(1)
-        if victim.running():
-            read_all(victim)
+        read_until_it_ends(victim)
         words = wait_end(victim)
         assert "the state is damaged" in words and "Start this node again" in words, words
         forget_last_words(victim)
@@ -362,10 +370,7 @@ def a_lone_voter_with_a_damaged_state_throws_nothing_away():
         node.kill()
         flip_rows(node)
         node.start(wait=False)
-        time.sleep(1)
-        if node.running():
-            read_all(node)
-        node.process.wait(20)
+        read_until_it_ends(node)
         files = files_of(node, "state/1", ".sst")
         for _ in range(2):
             node.start(wait=False)
@@ -525,10 +530,10 @@ def flipped_bits_in_a_snapshot_are_not_installed():
 
 
 def leave_behind(cluster: Cluster, megabytes: int) -> tuple[Node, Node]:
-    """The leader, and a dead follower that only a snapshot brings back. For election-ticks up to 50."""
+    """The leader, and a dead follower that only a snapshot brings back. For ONE_LEADER."""
     leader, laggard, other = cluster.leader(), *cluster.followers()
     laggard.kill()
-    time.sleep(0.6)  # for an election timeout the log is kept for it
+    time.sleep(2.1)  # for an election timeout the log is kept for it
     last = int(leader.info("raft")["raft_log_last_index"])
     write_much(leader, megabytes, random.Random(8))
     for node in (leader, other):
@@ -554,7 +559,7 @@ def a_leader_that_finds_its_state_damaged_leaves_the_sending_to_another():
         cluster.wait_writable()
         cluster.check_equal(60)
         cluster.check_logs()
-    with_bad_disks(scenario, options=(*SMALL_LOGS, "--election-ticks", "50"))
+    with_bad_disks(scenario, options=(*SMALL_LOGS, *ONE_LEADER))
 
 
 def a_node_whose_sync_hangs_outlasts_restarts_of_another():
@@ -600,7 +605,7 @@ def a_laggard_gets_in_though(harm, words):
         wait_for("the leader does not say why", lambda: log_says(leader, words), 10)
         assert leader.running(), leader.log_tail()
         cluster.wait_writable()
-    with_bad_disks(scenario, options=("--log-keep", "1mb", "--election-ticks", "50"))
+    with_bad_disks(scenario, options=(*ONE_LEADER, "--log-keep", "1mb"))
 
 
 def a_leader_with_a_bad_block_that_nobody_reads_hands_over():
