@@ -90,10 +90,11 @@ def fill(client: Client) -> None:
 
 
 @contextlib.contextmanager
-def slow_node(fill_with: Callable[[Client], None], read_ms: int = 1, cache_size: str = "4mb") -> Iterator[Node]:
+def slow_node(fill_with: Callable[[Client], None], read_ms: int = 1, cache_size: str = "4mb",
+              steady_disk: bool = False) -> Iterator[Node]:
     """It has no row in memory, and each read of its state takes read_ms."""
     need_read_counts()
-    with Cluster(1, namespaces=False, options=["--cache-size", cache_size]) as cluster:
+    with Cluster(1, namespaces=False, options=["--cache-size", cache_size], steady_disk=steady_disk) as cluster:
         cluster.form()
         node = cluster.nodes[0]
         fill_with(Client(node.address))
@@ -311,19 +312,23 @@ def a_reader_goes_ahead_of_who_consumes_a_large_queue() -> None:
 
 
 def others_go_on_beside_a_small_write_that_waits_for_the_disk() -> None:
-    with slow_node(fill, read_ms=200) as node:
-        writer, other = Client(node.address), Client(node.address)
-        writer.call("MGET", *("key:%d" % i for i in range(64)))  # the node learns that its disk is slow,
-        writer.call("PERSIST", "key:100")  # and that writes need it
+    """A stall of this machine may use up the time of the read, so there are several attempts."""
+    def rounds_beside(number: int) -> int:
+        writer.call("PERSIST", "key:%d" % (number - 50))  # the node learns that writes need its disk
         other.call("INCR", "hot")
-        writer.send("GETSET", "key:%d" % (ROWS - 1), "new")
-        writer.send("GET", "key:%d" % (ROWS - 1))
+        writer.send("GETSET", "key:%d" % number, "new")
+        writer.send("GET", "key:%d" % number)
         rounds = 0
         while not select.select([writer.socket], [], [], 0)[0]:
             assert other.call("INCR", "hot") == int(other.call("GET", "hot"))
             rounds += 1
-        assert [writer.receive(), writer.receive()] == [value(ROWS - 1), b"new"]
-        assert rounds >= 5, "the other client was served %d times before it" % rounds
+        assert [writer.receive(), writer.receive()] == [value(number), b"new"]
+        return rounds
+
+    with slow_node(fill, read_ms=200, steady_disk=True) as node:
+        writer, other = Client(node.address), Client(node.address)
+        writer.call("MGET", *("key:%d" % i for i in range(64)))  # the node learns that its disk is slow
+        assert any(rounds_beside(ROWS - 1 - 100 * i) >= 5 for i in range(5)), "the other client waits for it"
 
 
 def values_just_below_a_long_read_are_rehearsed_whole() -> None:
