@@ -9,6 +9,7 @@ import subprocess
 import threading
 import time
 from pathlib import Path
+from typing import Any
 
 from avow import Client, Cluster, encode
 from busy_tests import ENDLESS, SOON, await_busy
@@ -20,7 +21,8 @@ KEYS = 20000  # more than all connections have under way
 
 
 def a_copy_outlasts_a_lost_majority() -> None:
-    with Cluster(3, options=["--quorum-wait-ms", "500"]) as cluster, Source(sources()[0], "--enable-debug-command", "yes") as source:
+    with Cluster(3) as cluster, Source(sources()[0], "--enable-debug-command", "yes") as source:
+        cluster.nodes[-1].options = ["--quorum-wait-ms", "500"]  # for the import, not for the test's own requests
         cluster.form()
         cluster.nodes[0].call("FLUSHALL")
         source.client.call("DEBUG", "POPULATE", KEYS)
@@ -82,9 +84,15 @@ def a_command_that_fails_within_a_transaction_is_told(*options: str) -> None:
 def a_source_that_closes_idle_connections_is_followed_to_the_end() -> None:
     with Cluster(1) as cluster, Source(sources()[0], *BACKLOG, "--timeout", "1") as source:
         cluster.form()
+
+        def call(*words: object) -> Any:
+            """The source closes the test's connections too."""
+            with contextlib.closing(Client(source.address)) as client:
+                return client.call(*words)
+
         with following(source, cluster):
-            wait_until(lambda: source.client.call("CLIENT", "LIST", "TYPE", "normal").count(b"\n") == 1, "idle ones stay")
-            source.client.call("SET", "last", 1)
+            wait_until(lambda: call("CLIENT", "LIST", "TYPE", "normal").count(b"\n") == 1, "idle ones stay")
+            wait_until(lambda: call("SET", "last", 1), "it takes no write")
         assert cluster.nodes[0].call("GET", "last") == b"1"
 
 

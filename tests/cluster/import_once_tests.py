@@ -27,9 +27,10 @@ def aof_of(cluster: Cluster, commands: Iterable[Sequence[object]]) -> Path:
 
 def followed_commands_run_once_through_stalls_and_kills() -> None:
     """The node has proposed batches whose replies never come: some are committed later, some are lost."""
-    with Cluster(3, options=["--quorum-wait-ms", "500"]) as cluster, Source(sources()[0], *BACKLOG) as source:
-        cluster.form()
+    with Cluster(3) as cluster, Source(sources()[0], *BACKLOG) as source:
         *others, node = cluster.nodes
+        node.options = ["--quorum-wait-ms", "500"]  # for the import, not for the test's own requests
+        cluster.form()
         with following(source, cluster):
             for killed in ([], [node], cluster.nodes):
                 for other in others:

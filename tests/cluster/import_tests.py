@@ -59,6 +59,10 @@ class Source:
         self.process.wait()
         shutil.rmtree(self.directory, ignore_errors=True)
 
+    def wait_loaded(self) -> None:
+        """It listens before it has read its file, and answers LOADING meanwhile."""
+        wait_for("the file is not loaded", lambda: b"\nloading:0" in self.client.call("INFO", "persistence"))
+
     def url(self) -> str:
         return "redis://%s:%d" % self.address
 
@@ -289,6 +293,7 @@ def a_saved_file_is_loaded_by_redis() -> None:
         try:
             shutil.copy(os.path.join(node.home, "dump.rdb"), directory)
             with Source(program, "--dir", directory, "--dbfilename", "dump.rdb") as loaded:
+                loaded.wait_loaded()
                 want, got = contents(client), contents(loaded.client)
                 assert want == got, sorted(k for k in want.keys() | got.keys() if want.get(k) != got.get(k))[:10]
                 assert loaded.client.call("FCALL", "twice", 0, 21) == 42
@@ -321,8 +326,7 @@ def a_save_holds_neither_all_keys_nor_a_large_one_in_memory() -> None:
         grown = resident_mb(node, "VmHWM") - before
         assert grown < 25, "%d MB more" % grown
         with Source(program, "--dir", node.home, "--dbfilename", "dump.rdb") as loaded:
-            while b"loading:1" in loaded.client.call("INFO", "persistence"):
-                time.sleep(0.05)
+            loaded.wait_loaded()
             is_same = contents(Client(node.address)) == contents(loaded.client)
             assert is_same
 
@@ -361,6 +365,7 @@ def redis_cli_copies_the_data_as_a_file() -> None:
             done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
             assert done.returncode == 0 and "success" in done.stderr + done.stdout, done
             with Source(program, "--dir", directory, "--dbfilename", "dump.rdb") as loaded:
+                loaded.wait_loaded()
                 assert contents(client) == contents(loaded.client)
             path = os.path.join(directory, "functions.rdb")
             command = [cli, "-h", node.host, "-p", str(node.port), "--functions-rdb", path]

@@ -102,7 +102,7 @@ def a_log_moves_deadlines_that_have_passed_since() -> None:
 
 
 def a_late_stream_moves_deadlines_that_have_passed_since() -> None:
-    with Cluster(1) as cluster, Source(sources()[0], *BACKLOG) as source:
+    with Cluster(1, steady_disk=True) as cluster, Source(sources()[0], *BACKLOG) as source:
         cluster.form()
         node = cluster.nodes[0]
         node.call("FLUSHALL")
