@@ -37,11 +37,12 @@ static bool is_member(const struct consensus *c, raft_node node)
 
 /* Is it still who it was when it comes back, or was its directory emptied? An empty node is not
  * introduced again and stays silent; so what it acknowledged earlier counts only once it speaks,
- * when what was on its way has arrived. */
+ * when what was on its way has arrived. An older copy has spoken too: to say who it is. */
 static bool has_spoken_since(const struct consensus *c, raft_node node, uint64_t since_us)
 {
     const struct peer *p = peer_find((struct consensus *)c, node);
-    return p != NULL && p->heard_us > (since_us == 0 ? 0 : since_us + election_us(c));
+    return p != NULL && !lives_refuses(c, node) &&
+           p->heard_us > (since_us == 0 ? 0 : since_us + election_us(c));
 }
 
 static bool has_spoken(const struct consensus *c, raft_node node)

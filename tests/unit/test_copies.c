@@ -108,6 +108,44 @@ static void a_learner_on_an_older_copy_may_heal(void **state)
     net_free(n);
 }
 
+static void no_leave_is_given(struct net *n, int slot, const struct wire_frame *f)
+{
+    (void)n, (void)slot;
+    assert_false(f->type == WIRE_VERDICT && f->verdict.may_heal && f->verdict.node == 2);
+}
+
+/* Node 2 waits for node 3 to come back, so that it may heal. That comes as an older copy, and its
+ * first frame, by which it is found out, is no sign of life: without node 2 no majority is left. */
+static void an_older_copy_does_not_count_as_alive(void **state)
+{
+    (void)state;
+    struct net *n = net_new(5);
+    const struct wire_digest wants = {.wants_heal = true};
+    const struct raft_config without_2 = {.incoming = {.count = 2, .node = {1, 3}}};
+    net_set_auto_heal(n);
+    net_form(n, 3);
+    net_crash(n, 2, KV_MEM_KILL);
+    struct kv_mem_disk *copy = kv_mem_disk_copy(net_disk(n, 2), 7);
+    net_start(n, 2, false);
+    net_run(n, SECOND);
+    net_crash(n, 2, KV_MEM_KILL);
+    net_run(n, 2 * SECOND);
+    assert_int_equal(net_leader(n), 0);
+
+    struct consensus *c = net_consensus(n, 0);
+    net_set_hooks(n, no_leave_is_given, NULL);
+    net_set_disk(n, 2, copy);
+    net_start(n, 2, false);
+    for (int i = 0; i < 100; i++) {
+        net_run(n, SECOND / 100);
+        digest_receive(c, 2, &wants);
+        assert_false(config_can_decide(c, &without_2));
+    }
+    net_run(n, 2 * SECOND);
+    assert_true(net_is_to_heal(n, 2));
+    net_free(n);
+}
+
 /* As often as it likes, with frames that come late and twice. */
 static void a_node_that_restarts_is_itself(void **state)
 {
@@ -157,6 +195,7 @@ int main(void)
         cmocka_unit_test(an_older_copy_is_known_by_who_has_heard_a_later_life),
         cmocka_unit_test(a_leader_knows_what_a_node_has_acknowledged_and_lost),
         cmocka_unit_test(a_learner_on_an_older_copy_may_heal),
+        cmocka_unit_test(an_older_copy_does_not_count_as_alive),
         cmocka_unit_test(a_node_that_restarts_is_itself),
         cmocka_unit_test(starts_of_a_peer_do_not_pile_up_behind_a_disk_that_hangs),
     };
