@@ -70,6 +70,24 @@ const struct sim_profile *sim_profile_find(const char *name)
     return NULL;
 }
 
+#define TAKE_WORSE(field) (to->field = MAX(to->field, other->field))
+
+void sim_profile_add(struct sim_profile *to, const struct sim_profile *other)
+{
+    if (to->fault_interval_ms == 0 || other->fault_interval_ms == 0)
+        TAKE_WORSE(fault_interval_ms);
+    else
+        to->fault_interval_ms = MIN(to->fault_interval_ms, other->fault_interval_ms);
+    TAKE_WORSE(crash), TAKE_WORSE(crash_all), TAKE_WORSE(crash_leader), TAKE_WORSE(pause);
+    TAKE_WORSE(cut_link), TAKE_WORSE(cut_node), TAKE_WORSE(swizzle), TAKE_WORSE(break_connection);
+    TAKE_WORSE(slow_disk), TAKE_WORSE(dying_disk), TAKE_WORSE(clock_jump), TAKE_WORSE(transfer);
+    TAKE_WORSE(sleeper), TAKE_WORSE(full_disk), TAKE_WORSE(lost_state), TAKE_WORSE(build);
+    TAKE_WORSE(clock_blink), TAKE_WORSE(delay_max_us), TAKE_WORSE(frame_loss_ppm);
+    TAKE_WORSE(frame_copy_ppm), TAKE_WORSE(frame_stray_ppm), TAKE_WORSE(chunk_damage_ppm);
+    TAKE_WORSE(drift_ppm), TAKE_WORSE(skew_ms), TAKE_WORSE(power_loss), TAKE_WORSE(churn);
+    TAKE_WORSE(rot), TAKE_WORSE(copies), TAKE_WORSE(upgrade);
+}
+
 static struct sim_node *any_node(struct sim *s)
 {
     return &s->nodes[sim_random(s, s->options.node_count)];

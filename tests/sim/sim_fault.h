@@ -9,7 +9,7 @@
 
 #define SIM_TIMERS 64
 
-/* Weights of what happens at each fault event, and how bad it is. */
+/* Weights of what happens at each fault event, and how bad it is. sim_profile_add() names each. */
 struct sim_profile {
     const char *name;
     uint32_t fault_interval_ms;  /* mean; 0 = none */
@@ -69,6 +69,7 @@ struct sim_levels {
 /* sim_fault.c */
 extern const struct sim_profile sim_profiles[];
 const struct sim_profile *sim_profile_find(const char *name);
+void sim_profile_add(struct sim_profile *to, const struct sim_profile *other); /* faults of both */
 void sim_faults_start(struct sim *s);
 void sim_faults_end(struct sim *s);
 

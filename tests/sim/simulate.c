@@ -6,8 +6,9 @@
  *   ... --traced, --trace DIR                      the raft cores' inputs are recorded and given
  *                                                  to others: the same must come out; and kept
  *
- * Without --profile each seed takes one, in turn. Prints a failed seed with the command that
- * replays it, and exits 1. What nodes say when they panic is shown for a failed seed alone. */
+ * Without --profile each seed takes one, in turn; churn+terms has the faults of both. Prints a
+ * failed seed with the command that replays it, and exits 1. What nodes say when they panic is
+ * shown for a failed seed alone. */
 
 #include <inttypes.h>
 #include <signal.h>
@@ -259,6 +260,25 @@ static uint64_t number(int argc, char **argv, int at)
     return value;
 }
 
+/* A name, or several with + between them. */
+static const struct sim_profile *parse_profile(const char *text)
+{
+    static struct sim_profile sum;
+    sum = (struct sim_profile){.name = text};
+    for (const char *at = text;; at++) {
+        char name[32];
+        const size_t size = strcspn(at, "+");
+        snprintf(name, sizeof(name), "%.*s", (int)size, at);
+        const struct sim_profile *part = sim_profile_find(name);
+        if (part == NULL)
+            usage();
+        sim_profile_add(&sum, part);
+        at += size;
+        if (*at == '\0')
+            return &sum;
+    }
+}
+
 static struct arguments parse(int argc, char **argv)
 {
     struct arguments a = {.from = 1, .count = 200, .workload = -1};
@@ -271,9 +291,7 @@ static struct arguments parse(int argc, char **argv)
             a.from = number(argc, argv, ++i);
             a.count = number(argc, argv, ++i);
         } else if (strcmp(argv[i], "--profile") == 0 && i + 1 < argc) {
-            a.profile = sim_profile_find(argv[++i]);
-            if (a.profile == NULL)
-                usage();
+            a.profile = parse_profile(argv[++i]);
         } else if (strcmp(argv[i], "--workload") == 0) {
             a.workload = (int)(number(argc, argv, ++i) % SIM_WORKLOADS);
         } else if (strcmp(argv[i], "--verbose") == 0) {
