@@ -1,7 +1,7 @@
 # An AvowDB node. See compose.yaml; docs/INSTALL.md, "Containers".
 FROM debian:12-slim AS build
 WORKDIR /src
-COPY deps/install.sh deps/install.sh
+COPY deps/install.sh deps/lua-source.sh deps/
 RUN deps/install.sh && rm -rf /var/lib/apt/lists/*
 COPY . .
 # the page that every node serves, unless it was built before

@@ -24,6 +24,9 @@ AC_ARG_ENABLE([lto],
 AC_ARG_WITH([jemalloc],
   [AS_HELP_STRING([--without-jemalloc], [use the C library's allocator])],
   [], [with_jemalloc=check])
+AC_ARG_WITH([lua-source],
+  [AS_HELP_STRING([--with-lua-source=DIR], [the source of Lua 5.1, for other processors than x86-64 (/usr/local/src/lua5.1)])],
+  [], [with_lua_source=/usr/local/src/lua5.1])
 AC_ARG_WITH([systemdsystemunitdir],
   [AS_HELP_STRING([--with-systemdsystemunitdir=DIR], [install the systemd unit there, e.g. /lib/systemd/system])],
   [], [with_systemdsystemunitdir=no])
@@ -82,6 +85,12 @@ PKG_CHECK_MODULES([LUA], [lua5.1 >= 5.1.5 lua5.1 < 5.2], [], [AC_MSG_ERROR([Lua 
 # script_lua.c; luaH_*: script_lua_keys.c
 LUA_LIBS="-Wl,--wrap=pow -Wl,--wrap=__sprintf_chk -Wl,--wrap=sprintf -Wl,--wrap=luaS_newlstr"
 LUA_LIBS="$LUA_LIBS -Wl,--wrap=luaH_get,--wrap=luaH_set,--wrap=luaH_setnum,--wrap=luaH_next -l:liblua5.1.a -ldl"
+# Other processors must apply the log as x86-64 does: src/machine/script_lua_core.c
+AC_CHECK_DECL([__x86_64__], [],
+  [AS_IF([test -r "$with_lua_source/src/lvm.c"], [], [AC_MSG_ERROR([the source of Lua 5.1 $missing])])
+   LUA_CFLAGS="$LUA_CFLAGS -isystem $with_lua_source/src"
+   AVOW_CFLAGS="$AVOW_CFLAGS -fsigned-char"
+   AC_DEFINE([HAVE_LUA_SOURCE], [1], [Define when parts of Lua are compiled from its source.])])
 AS_IF([test "x$with_jemalloc" != xno],
   [PKG_CHECK_MODULES([JEMALLOC], [jemalloc],
     [AC_DEFINE([HAVE_JEMALLOC], [1], [Define when linked with jemalloc.])],

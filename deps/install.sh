@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what AvowDB is built and tested with: packages of the distribution, nothing else.
+# Installs what AvowDB is built and tested with: packages of the distribution, nothing else (on arm64 also its source of Lua).
 # Does nothing, quietly, when all are there.
 # Usage: deps/install.sh [--test | --lint | --redis | --ship | --debian | --dashboard | --browser]
 #   --test       what the tests of the server need, too
@@ -45,6 +45,11 @@ for package in $wanted; do
     dpkg-query -W -f='${Status}' "$package" 2>/dev/null | grep 'install ok installed' >/dev/null ||
         missing="$missing $package"
 done
+lua_source=true # the command that fetches it
+if [[ $wanted == *liblua* && $(dpkg --print-architecture) != amd64 && ! -d /usr/local/src/lua5.1 ]]; then
+    lua_source=$(dirname "$0")/lua-source.sh
+    missing="$missing dpkg-dev"
+fi
 [ -z "$missing" ] && exit 0
 
 sudo=""
@@ -61,7 +66,7 @@ export DEBIAN_FRONTEND=noninteractive
 export RUNLEVEL=1 # without systemd no service is started: redis-server is there to be compared with
 output=$(mktemp)
 trap 'rm -f "$output"' EXIT
-if ! { $sudo apt-get update && $sudo apt-get install -y --no-install-recommends $missing; } \
+if ! { $sudo apt-get update && $sudo apt-get install -y --no-install-recommends $missing && $sudo "$lua_source"; } \
     >"$output" 2>&1 </dev/null; then
     tail -20 "$output" >&2
     echo "deps/install.sh: apt-get failed (above); missing:$missing" >&2

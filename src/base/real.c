@@ -54,7 +54,7 @@ static double to_double(mpfr_ptr y, int rounded)
     mpfr_subnormalize(y, rounded, MPFR_RNDN);
     mpfr_set_emin(min);
     mpfr_set_emax(max);
-    return mpfr_get_d(y, MPFR_RNDN);
+    return real_result(mpfr_get_d(y, MPFR_RNDN), 0, 0); /* MPFR keeps nothing of a NaN */
 }
 
 typedef int function_of_one(mpfr_ptr result, mpfr_srcptr x, mpfr_rnd_t round);

@@ -8,7 +8,22 @@
 #ifndef BASE_REAL_H
 #define BASE_REAL_H
 
+#include <math.h>
+
 #include "base/bytes.h"
+
+/* The result of an operation on x and y. A NaN is that of x86-64, since scripts can see its sign:
+ * the first operand that is one, made quiet, or else a negative one. */
+static inline double real_result(double result, double x, double y)
+{
+#ifdef __x86_64__
+    (void)x, (void)y;
+#else
+    if (isnan(result))
+        return isnan(x) ? x + x : isnan(y) ? y + y : -NAN;
+#endif
+    return result;
+}
 
 double real_sin(double x);
 double real_cos(double x);

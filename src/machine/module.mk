@@ -11,6 +11,7 @@ libmachine_a_SOURCES = %D%/entry.h %D%/entry.c %D%/machine.h %D%/machine_interna
 	%D%/script_lua_bit.c %D%/script_lua_struct.c %D%/script_lua_json.c %D%/script_lua_msgpack.c \
 	%D%/script_lua_keys.c %D%/script_lua_kept.c %D%/script_lua_intern.c %D%/script_text.h %D%/script_text.c
 libmachine_a_SOURCES += %D%/script_hints.h %D%/script_hints.c %D%/function_index.h %D%/function_index.c
+libmachine_a_SOURCES += %D%/script_lua_core.c
 libmachine_a_CFLAGS = $(AM_CFLAGS) $(LUA_CFLAGS)
 
 MACHINE_TESTS = tests/unit/test_entry tests/unit/test_machine tests/unit/test_machine_same tests/unit/test_bounded \

@@ -84,12 +84,14 @@ static int bit_arshift(lua_State *L)
 
 static int bit_rol(lua_State *L)
 {
-    return push_bits(L, rotate_left(arg_bits(L, 1), arg_bits(L, 2)));
+    const uint32_t n = arg_bits(L, 2); /* of two bad arguments the error names this one */
+    return push_bits(L, rotate_left(arg_bits(L, 1), n));
 }
 
 static int bit_ror(lua_State *L)
 {
-    return push_bits(L, rotate_left(arg_bits(L, 1), 32 - (arg_bits(L, 2) & 31)));
+    const uint32_t n = arg_bits(L, 2);
+    return push_bits(L, rotate_left(arg_bits(L, 1), 32 - (n & 31)));
 }
 
 static int bit_bswap(lua_State *L)

@@ -342,7 +342,8 @@ static int msgpack_unpack_one(lua_State *L)
 
 static int msgpack_unpack_limit(lua_State *L)
 {
-    return unpack_some(L, lua_arg_integer(L, 2), lua_arg_integer_or(L, 3, 0));
+    const int64_t offset = lua_arg_integer_or(L, 3, 0); /* an error names it before the limit */
+    return unpack_some(L, lua_arg_integer(L, 2), offset);
 }
 
 static const luaL_Reg msgpack_functions[] = {

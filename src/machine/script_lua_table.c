@@ -213,7 +213,8 @@ static int math_pow(lua_State *L)
 /* fmod is exact in libm, as are floor, ceil, sqrt, modf, frexp and ldexp. */
 static int math_fmod(lua_State *L)
 {
-    lua_pushnumber(L, fmod(luaL_checknumber(L, 1), luaL_checknumber(L, 2)));
+    const lua_Number y = luaL_checknumber(L, 2), x = luaL_checknumber(L, 1); /* in this order */
+    lua_pushnumber(L, real_result(fmod(x, y), x, y));
     return 1;
 }
 
@@ -240,14 +241,14 @@ static int math_random(lua_State *L)
     case 1: {
         const lua_Number last = floor(luaL_checknumber(L, 1));
         luaL_argcheck(L, last >= 1, 1, "interval is empty");
-        lua_pushnumber(L, floor(drawn * last) + 1);
+        lua_pushnumber(L, real_result(floor(drawn * last) + 1, 1, last));
         return 1;
     }
     case 2: {
         const lua_Number first = floor(luaL_checknumber(L, 1));
         const lua_Number last = floor(luaL_checknumber(L, 2));
         luaL_argcheck(L, first <= last, 2, "interval is empty");
-        lua_pushnumber(L, floor(drawn * (last - first + 1)) + first);
+        lua_pushnumber(L, real_result(floor(drawn * (last - first + 1)) + first, first, last));
         return 1;
     }
     default:

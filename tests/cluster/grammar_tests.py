@@ -1,7 +1,7 @@
 """grammar_tests.py -- every command with arguments drawn from its grammar in COMMAND DOCS: alone, in MULTI, taken back, and
 in scripts that read or write. No node may end or hang, and all must hold the same state, also after a replay or a restore.
 
-AVOW_GRAMMAR_SEED and AVOW_GRAMMAR_ROUNDS choose another or a longer run."""
+AVOW_GRAMMAR_SEED and AVOW_GRAMMAR_ROUNDS choose another or a longer run. With AVOW_OLD_SERVER one node is that build."""
 from __future__ import annotations
 
 import collections
@@ -142,6 +142,7 @@ def any_command_in_any_place_leaves_the_nodes_alive_and_equal() -> None:
         cluster.nodes[2].options = ["--cache-size", "1mb"]
         archive, series = (os.path.join(cluster.directory, name) for name in ("archive", "series"))
         cluster.nodes[0].options = ["--archive-dir", archive, "--archive-interval", "1"]
+        cluster.mix_in_old_build()
         cluster.form()
         backup(cluster.nodes[0], series)
         cluster.nodes[0].call("CONFIG", "SET", "apply-bytes-max", "1800kb")

@@ -1,4 +1,4 @@
-EXTRA_DIST += %D%/README.md %D%/ship.py %D%/image.py %D%/check-deb %D%/check-compose %D%/check-monitoring %D%/check-debian-13 %D%/check-release
+EXTRA_DIST += %D%/README.md %D%/ship.py %D%/image.py %D%/check-deb %D%/check-compose %D%/check-monitoring %D%/check-debian-13 %D%/check-arm64 %D%/check-release
 
 # Root, debootstrap, and Debian's mirror the first time. What they make lies in ship/ of the build directory.
 check-deb: deb

@@ -810,6 +810,45 @@ static void whole_numbers_are_printed_and_raised_as_all_others(void **state)
     world_clear(&w);
 }
 
+/* C leaves each of them to the processor or the compiler. tests/ship/check-arm64 runs this too. */
+static void results_are_those_of_x86_64(void **state)
+{
+    (void)state;
+    static const char prelude[] =
+        "local inf, nan, big = math.huge, tonumber('nan'), 2^63 "
+        "local signalling = struct.unpack('>d', '\\127\\240\\0\\0\\0\\0\\0\\1') "
+        "local function quiet(n) return struct.pack('>d', n):byte(2) == 248 end "
+        "local function why(...) return select(2, pcall(...)):match('#%d') end "
+        "local function all(...) local t = {...} "
+        "  for i, v in ipairs(t) do t[i] = tostring(v) end return table.concat(t, ' ') end ";
+    static const struct {
+        const char *values, *texts;
+    } cases[] = {
+        {"(function(a) return a % 2147483647 end)(2000000011 * 1103515245)", "498026496"},
+        {"1 % 0.1, '1' % 0.1, (function(a) return a % 0.1 end)(1)", "0 0 0"},
+        {"0 / 0, -(0 / 0), inf - inf, inf + -inf, 0 * inf, 1 % 0, '0' / 0",
+         "-nan nan -nan -nan -nan -nan -nan"},
+        {"nan + -nan, -nan * nan, 1 - nan, 1 / -nan, -nan % signalling", "nan -nan nan -nan -nan"},
+        {"math.sqrt(-1), math.sqrt(nan), math.fmod(1, 0), math.fmod(nan, 1)", "-nan nan -nan nan"},
+        {"math.log(-1), math.sin(nan), (-1)^0.5, math.random(-inf, inf)", "-nan -nan -nan -nan"},
+        {"quiet(math.floor(signalling)), quiet(math.ceil(signalling)), quiet(signalling + 1)",
+         "false false true"},
+        {"math.ldexp(1, big), string.char(inf):byte(), table.concat({[0] = 'a'}, '', 0, big)",
+         "1 0 a"},
+        {"why(math.fmod), why(math.ldexp), why(bit.rol), why(bit.ror)", "#2 #2 #2 #2"},
+        {"why(cmsgpack.unpack_limit, '', {}, {})", "#3"},
+    };
+    struct world w;
+    world_init(&w, CACHE_BYTES);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        char script[1024], reply[128];
+        snprintf(script, sizeof(script), "%s return {ok = all(%s)}", prelude, cases[i].values);
+        snprintf(reply, sizeof(reply), "+%s\r\n", cases[i].texts);
+        assert_string_equal(apply_script(&w, script), reply);
+    }
+    world_clear(&w);
+}
+
 static void only_commands_that_are_spelled_out_show_a_reader(void **state)
 {
     (void)state;
@@ -991,6 +1030,7 @@ int main(void)
         cmocka_unit_test(eval_by_sha_outlives_the_scripts_of_others),
         cmocka_unit_test(decoders_survive_any_bytes),
         cmocka_unit_test(whole_numbers_are_printed_and_raised_as_all_others),
+        cmocka_unit_test(results_are_those_of_x86_64),
         cmocka_unit_test(only_commands_that_are_spelled_out_show_a_reader),
         cmocka_unit_test(libraries_of_valkey_load_from_level_18_on),
         cmocka_unit_test(json_keeps_empty_arrays_from_level_18_on),
