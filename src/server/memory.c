@@ -220,7 +220,7 @@ static size_t unused_bytes(void)
     mallctl("epoch", &epoch, &size, &epoch, size); /* figures are as of then */
     size = sizeof(pages);
     mallctl(name, &pages, &size, NULL, 0);
-    return pages * (size_t)sysconf(_SC_PAGESIZE);
+    return pages * allocator_figure("arenas.page", 0); /* on arm64 not the kernel's size */
 #else
     return SIZE_MAX;
 #endif
