@@ -103,9 +103,11 @@ static bool log_in(struct redisContext *c, const struct address *a, struct error
 }
 
 /* c, or NULL; *e says why. */
-static struct redisContext *secure(struct redisContext *c, const struct address *a, struct error *e)
+static struct redisContext *secure(struct redisContext *c, const struct address *a,
+                                   struct timeval handshake_time, struct error *e)
 {
     int end;
+    redisSetTimeout(c, handshake_time);
     if (tunnel_open(a->tls, a->host, redisFreeKeepFd(c), &end, e) != STATUS_OK)
         return NULL;
     c = redisConnectFd(end);
@@ -123,7 +125,7 @@ struct redisContext *address_connect(const struct address *a, struct error *e)
     if (c == NULL || c->err != 0) {
         (void)!fail(e, STATUS_IO, "cannot connect to %s:%d: %s", a->host, a->port,
                     c == NULL ? "no memory" : c->errstr);
-    } else if (a->is_secure && (c = secure(c, a, e)) == NULL) {
+    } else if (a->is_secure && (c = secure(c, a, connect_time, e)) == NULL) {
         return NULL;
     } else if (redisSetTimeout(c, reply_time) == REDIS_OK && log_in(c, a, e)) {
         return c;

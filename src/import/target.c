@@ -273,7 +273,7 @@ static bool reconnect(struct target *t)
     patience_pause();
     struct error e = {0};
     bool right = (patience_lasts(&t->patience) && connect_lane(t, &e)) ||
-                 give_up(t, "the connection is lost", why);
+                 give_up(t, "the connection is lost", e.status != STATUS_OK ? e.text : why);
     for (size_t i = 0; i < count; i++) {
         struct request *r = &waiting[i];
         r->again = true;
@@ -715,9 +715,14 @@ struct target *target_new(const struct target_options *options, struct error *e)
     t->lane->c = address_connect(&t->o.address, e);
     if (t->lane->c != NULL) {
         t->bulk_max = ask_bulk_max(t);
-        return t;
+        if (t->lane->c->err == 0)
+            return t;
+        /* Patience is for a node that has served: this may be the wrong port. */
+        (void)!fail(e, STATUS_IO, "%s:%d does not answer: %s%s", t->o.address.host,
+                    t->o.address.port, t->lane->c->errstr,
+                    t->o.address.is_secure ? "" : " (if it speaks TLS there: rediss://)");
     }
-    free(t);
+    target_free(t);
     return NULL;
 }
 

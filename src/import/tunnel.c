@@ -159,6 +159,57 @@ static enum status use_files(SSL_CTX *context, const struct tunnel_options *o, s
     return o->key_file == NULL ? STATUS_OK : use_key(context, o, e);
 }
 
+static int note_request(SSL *tls, void *wants_certificate)
+{
+    (void)tls;
+    *(bool *)wants_certificate = true;
+    return 1;
+}
+
+static bool is_interrupted(SSL *tls, int done)
+{
+    return errno == EINTR && SSL_get_error(tls, done) == SSL_ERROR_WANT_READ;
+}
+
+/* done: what OpenSSL returned. */
+static enum status no_tls(SSL *tls, int done, const char *host, bool wants_certificate,
+                          struct error *e)
+{
+    const long verdict = SSL_get_verify_result(tls);
+    if (SSL_get_error(tls, done) == SSL_ERROR_WANT_READ)
+        return fail(e, STATUS_IO,
+                    "no TLS with %s: no answer in time (it hangs, or the port is not for TLS)",
+                    host);
+    if (verdict != X509_V_OK && SSL_get_verify_mode(tls) != SSL_VERIFY_NONE)
+        return fail(e, STATUS_IO,
+                    "no TLS with %s: %s (see --cacert and --insecure, or the node's "
+                    "tls-ca-cert-file)", host, X509_verify_cert_error_string(verdict));
+    return fail(e, STATUS_IO, "no TLS with %s: %s%s", host, reason(),
+                wants_certificate ? " (it asks for a client certificate: see --cert and --key, or "
+                                    "the node's tls-cert-file)" : "");
+}
+
+/* In TLS 1.3 the client's handshake is over before the server has judged its certificate. Only a
+ * reply shows that it was accepted. */
+static enum status await_acceptance(SSL *tls, const char *host, struct error *e)
+{
+    static const char ping[] = "*1\r\n$4\r\nPING\r\n";
+    char line[256] = {0}, next = '\0';
+    SSL_write(tls, ping, sizeof(ping) - 1); /* if it fails, the alert can still be read */
+    for (size_t size = 0; next != '\n';) {
+        ERR_clear_error();
+        const int done = SSL_read(tls, &next, 1);
+        if (done <= 0 && !is_interrupted(tls, done))
+            return no_tls(tls, done, host, true, e);
+        if (done > 0 && size + 1 < sizeof(line) && next != '\r' && next != '\n')
+            line[size++] = next;
+    }
+    /* A server says these unasked, and closes the connection. */
+    if (strncmp(line, "-DENIED", 7) == 0 || strncmp(line, "-ERR max number", 15) == 0)
+        return fail(e, STATUS_IO, "%s does not let us in: %s", host, line + 1);
+    return STATUS_OK;
+}
+
 static enum status shake_hands(SSL *tls, const struct tunnel_options *o, const char *host, int fd,
                                struct error *e)
 {
@@ -174,13 +225,17 @@ static enum status shake_hands(SSL *tls, const struct tunnel_options *o, const c
         SSL_set1_host(tls, host);
     SSL_set_verify(tls, o->is_insecure ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, NULL);
     SSL_set_fd(tls, fd);
-    if (SSL_connect(tls) == 1)
-        return STATUS_OK;
-    const long verdict = SSL_get_verify_result(tls);
-    return fail(e, STATUS_IO, "no TLS with %s: %s%s", host,
-                verdict == X509_V_OK ? reason() : X509_verify_cert_error_string(verdict),
-                verdict == X509_V_OK
-                    ? "" : " (see --cacert and --insecure, or the node's tls-ca-cert-file)");
+    bool wants_certificate = false;
+    int done;
+    SSL_set_cert_cb(tls, note_request, &wants_certificate);
+    do
+        done = SSL_connect(tls);
+    while (done != 1 && is_interrupted(tls, done));
+    SSL_set_cert_cb(tls, NULL, NULL);
+    if (done != 1)
+        return no_tls(tls, done, host, wants_certificate, e);
+    return wants_certificate && SSL_version(tls) >= TLS1_3_VERSION ? await_acceptance(tls, host, e)
+                                                                   : STATUS_OK;
 }
 
 enum status tunnel_open(const struct tunnel_options *options, const char *host, int fd, int *end,

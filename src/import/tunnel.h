@@ -20,7 +20,7 @@ struct tunnel_options {
 
 /* fd is connected to host, whose certificate has to be for that name (unless any_name), and is the
  * tunnel's from now on, in any case. *end: the socket to talk to, which ends the tunnel when it is
- * closed. */
+ * closed. The handshake waits as long as a read of fd does. */
 enum status tunnel_open(const struct tunnel_options *options, const char *host, int fd, int *end,
                         struct error *e) MUST_CHECK;
 

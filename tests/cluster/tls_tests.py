@@ -291,8 +291,7 @@ def data_is_copied_over_tls_and_followed() -> None:
     def scenario(cluster: Cluster, secure: Secure, directory: str) -> None:
         port = free_ports(1)[0]
         ours = certificate(directory)
-        with Source(sources()[0], "--tls-port", str(port), "--tls-cert-file", directory + "/server.crt",
-                    "--tls-key-file", directory + "/server.key", "--tls-ca-cert-file", secure.ca) as source:
+        with tls_source(directory, port) as source:
             fill(source.client)
             words = ["rediss://127.0.0.1:%d" % port, "--to", "rediss://%s:%d" % (secure.node.host, secure.port)]
             assert "certificate" in run_import(*words, *ours, status=1)  # of an authority that the system lacks
@@ -340,6 +339,44 @@ def the_importer_names_what_is_wrong_with_a_file() -> None:
             assert words in run_with("--key", other)
 
     with_node(scenario)
+
+
+def tls_source(directory: str, port: int, *options: str) -> Source:
+    source = Source(sources()[0], "--tls-port", str(port), "--tls-cert-file", directory + "/server.crt", "--tls-key-file",
+                    directory + "/server.key", "--tls-ca-cert-file", directory + "/ca.crt", *options)
+    source.client.call("PING")  # it listens on both ports by then
+    return source
+
+
+def a_refused_or_silent_handshake_is_named() -> None:
+    """To avow-import, REPLICAOF and MIGRATE. The node has no certificate at first."""
+    wanted = "asks for a client certificate"
+    with tempfile.TemporaryDirectory(prefix="avow-tls-") as directory, Cluster(1, namespaces=False) as cluster:
+        make(directory, "localhost")
+        node, port = cluster.nodes[0], free_ports(1)[0]
+        node.options = ["--tls-ca-cert-file", directory + "/ca.crt"]
+        cluster.form()
+
+        def migrate(to: int, timeout_ms: int) -> str:
+            try:
+                return repr(node.call("MIGRATE", "rediss://127.0.0.1", to, "formed", 0, timeout_ms, timeout=30))
+            except ReplyError as e:
+                return str(e)
+
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            assert "no answer in time" in migrate(silent.getsockname()[1], 100)
+        to, stranger = ("--to", "rediss://localhost:%d" % port), certificate(make(directory + "/other", "localhost"))
+        for version in ("TLSv1.2", "TLSv1.3"):
+            with tls_source(directory, port, "--tls-protocols", version) as server:
+                for words in (["--insecure"], ["--cacert", directory + "/ca.crt", *stranger]):
+                    assert wanted in run_import("/dev/null", *to, *words, status=1)
+                assert "rediss://" in run_import("/dev/null", "--to", "redis://127.0.0.1:%d" % port, status=1)
+                assert wanted in migrate(port, 20000)
+                node.call("REPLICAOF", "rediss://127.0.0.1", port)
+                wait_until(lambda: wanted in node.info("replication").get("master_link_problem", ""), "no cause is named")
+                node.call("REPLICAOF", "NO", "ONE")
+                server.client.call("CONFIG", "SET", "requirepass", "secret")
+                run_import("/dev/null", "--to", "rediss://:secret@localhost:%d" % port, "--insecure", *certificate(directory))
 
 
 def plain_text_and_tls_on_each_other_s_port_end() -> None:
@@ -508,6 +545,7 @@ TESTS = [
     data_is_copied_over_tls_and_followed,
          the_importer_names_what_is_wrong_with_a_file,
     a_cluster_follows_and_moves_keys_over_tls,
+    a_refused_or_silent_handshake_is_named,
     plain_text_and_tls_on_each_other_s_port_end,
     any_bytes_before_a_handshake_is_over_end,
     a_node_without_good_certificates_does_not_start,
