@@ -96,8 +96,10 @@ static void consume(struct input *in, size_t size)
 bool input_read(struct input *in, size_t size, struct bytes *bytes)
 {
     while (in->ahead.size < size)
-        if (!fill(in))
+        if (!fill(in)) {
+            consume(in, in->ahead.size); /* as input_skip(): the position tells where it ended */
             return fail_early(in, "ends in the middle");
+        }
     *bytes = bytes_of(buf_data(&in->ahead), size);
     consume(in, size);
     return true;

@@ -286,7 +286,20 @@ def an_import_waits_for_a_busy_script() -> None:
             assert node.call("GET", "key") == b"1" if sent else b"ann" in node.call("ACL", "USERS")
 
 
+def a_log_may_end_at_any_byte() -> None:
+    first = encode(["SET", "n", 1])
+    whole = first + b"#TS:1700000000\r\n" + encode(["MULTI"]) + encode(["INCR", "n"]) + encode(["EXEC"])
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        log = Path(cluster.directory, "log.aof")
+        for size in (*range(len(first), len(whole), 3), len(whole)):
+            log.write_bytes(whole[:size])
+            run_import(log, "--to", url_of(cluster), "--replace")
+            assert cluster.nodes[0].call("GETDEL", "n") == (b"2" if size == len(whole) else b"1"), size
+
+
 TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
+         a_log_may_end_at_any_byte,
          a_copy_outlasts_a_lost_majority, a_copy_outlasts_a_restart_of_its_node, a_value_that_cannot_be_compared_is_not_called_absent,
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
          a_node_may_restart_or_close_connections_while_the_source_is_quiet, failures_and_restarts_are_handled_without_batches_too,
