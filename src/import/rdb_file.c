@@ -53,7 +53,7 @@ static bool read_string(struct rdb_file *f, struct buf *to)
 static const char *foreign_name(uint8_t type)
 {
     const char *name = rdb_type_name(type);
-    return name != NULL ? name : type <= 7 ? "a module's value" : "no type that this build knows";
+    return name != NULL ? name : type <= 7 ? FORM_MODULE_NAME : "no type that this build knows";
 }
 
 static bool read_key(struct rdb_file *f, uint8_t type)
@@ -112,19 +112,6 @@ static bool read_fact(struct rdb_file *f)
     return true;
 }
 
-static bool skip_slot_import(struct rdb_file *f)
-{
-    uint64_t number;
-    if (f->version >= RDB_VERSION_VALKEY)
-        return form_skip(f->in, "S*(LL)");
-    if (!form_read_length(f->in, &number))
-        return false;
-    for (; number > 0; number--)
-        if (!input_skip(f->in, 4) || !form_skip(f->in, "M"))
-            return false;
-    return true;
-}
-
 /* What stands between keys; *is_key: it is the type of one. */
 static bool read_opcode(struct rdb_file *f, uint8_t opcode, bool *is_key)
 {
@@ -154,7 +141,7 @@ static bool read_opcode(struct rdb_file *f, uint8_t opcode, bool *is_key)
     case RDB_OPCODE_MODULE_AUX:
         return form_skip(f->in, "LM");
     case RDB_OPCODE_SLOT_IMPORT:
-        return skip_slot_import(f);
+        return form_skip(f->in, f->version >= RDB_VERSION_VALKEY ? "S*(LL)" : FORM_KEY_META);
     default:
         *is_key = true;
         return true;

@@ -151,8 +151,9 @@ bool form_skip(struct input *in, const char *form)
         case 'D':
             right = skip_text_score(in);
             break;
+        case '4':
         case '8':
-            right = input_skip(in, 8);
+            right = input_skip(in, *form == '4' ? 4 : 8);
             break;
         case 'E':
             right = input_skip(in, 16);

@@ -3,7 +3,7 @@
  * A layout is a string of these letters:
  *     S string   L length   D score as text   M value of a module
  *     A C        of an array: a value, and its cursor
- *     8 E        so many bytes: 8, or 16 for an id of a stream
+ *     4 8 E      so many bytes: 4, 8, or 16 for an id of a stream
  *     *(...)     a length, and what is in the parentheses so many times */
 
 #ifndef IMPORT_RDB_FORMS_H
@@ -13,6 +13,10 @@
 
 #define FORM_MODULE 7       /* the type of a module's value */
 #define PIECE_ELEMENTS 4096 /* a node applies so many in some 10 ms */
+
+/* What modules have attached to a key (Redis 8.6): before its type, in a file and in a DUMP. */
+#define FORM_KEY_META "*(4M)"
+#define FORM_MODULE_NAME "a module's value"
 
 /* head, a count, counted, item so many times, tail. Without an item, head is all. */
 struct form {

@@ -237,6 +237,12 @@ static void open_dump(struct input *in, struct bytes payload)
     buf_append(&in->ahead, bytes_data(payload) + 1, payload.size - 1 - RDB_FOOTER_SIZE);
 }
 
+static bool has_right_sum(struct bytes payload)
+{
+    const size_t size = payload.size - 8;
+    return get_le64(bytes_data(payload) + size) == crc64(bytes_of(payload.data, size));
+}
+
 /* Pieces get footers of their own. Whatever is in doubt is for the target to judge. */
 static bool is_sound_dump(const struct rdb_key *key)
 {
@@ -244,7 +250,7 @@ static bool is_sound_dump(const struct rdb_key *key)
     struct input in;
     if (form_of(key->type) == NULL ||
         (key->type == RDB_HASH_VALKEY && get_le16(footer) < RDB_VERSION_VALKEY) ||
-        get_le64(footer + 2) != crc64(bytes_of(key->payload.data, key->payload.size - 8)))
+        !has_right_sum(key->payload))
         return false;
     open_dump(&in, key->payload);
     const bool is_sound = form_skip_value(&in, form_of(key->type)) && in.ahead.size == 0;
@@ -252,15 +258,33 @@ static bool is_sound_dump(const struct rdb_key *key)
     return is_sound;
 }
 
-bool pieces_of_dump(const struct rdb_key *key, const struct rdb_visitor *visitor)
+static bool give_dump(const struct rdb_key *key, const struct rdb_visitor *visitor)
 {
     struct input in;
     struct buf memory = {0};
+    if (key->type == FORM_MODULE)
+        return visitor->left_out(visitor->context, key, FORM_MODULE_NAME);
     if (key->payload.size <= WHOLE_DUMP_BYTES || !is_sound_dump(key))
         return visitor->key(visitor->context, key);
     open_dump(&in, key->payload);
     const bool right = pieces_read(&in, key, &memory, visitor);
     input_close(&in);
     buf_clear(&memory);
+    return right;
+}
+
+bool pieces_of_dump(const struct rdb_key *key, const struct rdb_visitor *visitor)
+{
+    struct input in;
+    struct rdb_key bare = *key;
+    if (key->type != RDB_OPCODE_SLOT_IMPORT || !has_right_sum(key->payload))
+        return give_dump(key, visitor);
+    open_dump(&in, key->payload);
+    if (form_skip(&in, FORM_KEY_META) && in.ahead.size > 0) {
+        bare.type = *buf_data(&in.ahead);
+        bare.payload = form_seal(&in.ahead);
+    }
+    const bool right = give_dump(&bare, visitor);
+    input_close(&in);
     return right;
 }

@@ -3,12 +3,15 @@ from __future__ import annotations
 
 import contextlib
 import os
+import socket
+import struct
 import subprocess
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 from unittest import mock
 
-from avow import Client, Cluster, Skipped, free_ports
+from avow import Client, Cluster, Skipped, encode, free_ports
 from follow_tests import is_connected, told_by, wait_until
 from import_tests import IMPORT, Source, run_import, sources, url_of
 
@@ -160,5 +163,89 @@ def long_passwords_are_sent_whole() -> None:
         wait_until(lambda: is_connected(node) and node.call("GET", "a") == b"1", "the password is not taken")
 
 
+def sealed(value: bytes) -> bytes:
+    """The payload of a DUMP."""
+    value, crc = value + b"\x0a\x00", 0
+    for byte in value:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x95ac9329ac4bc9b5 if crc & 1 else 0)
+    return value + struct.pack("<Q", crc)
+
+
+@contextlib.contextmanager
+def server_of(rdb: bytes, dumps: dict[bytes, bytes]) -> Iterator[tuple[str, int]]:
+    """It gives these bytes to a replica, and these keys to SCAN."""
+    info = b"\ndb0:keys=1\nmaster_repl_offset:0\n"
+    replies = {b"INFO": b"$%d\r\n%s\r\n" % (len(info), info), b"SELECT": b"+OK\r\n", b"PEXPIRETIME": b":-1\r\n",
+               b"PSYNC": b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"1" * 40, len(rdb), rdb),
+               b"SCAN": b"*2\r\n$1\r\n0\r\n" + encode(list(dumps))}
+
+    def answer(connection: socket.socket) -> None:
+        requests = Client.__new__(Client)
+        requests.socket, requests.buffer = connection, bytearray()
+        with connection, contextlib.suppress(ConnectionError):
+            while True:
+                name, *more = requests.receive()
+                if name == b"DUMP":
+                    connection.sendall(b"$%d\r\n%s\r\n" % (len(dumps[more[0]]), dumps[more[0]]))
+                elif more[:1] != [b"ACK"]:
+                    connection.sendall(replies.get(name, b"-ERR unknown command\r\n"))
+
+    def accept() -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=answer, args=(listener.accept()[0],), daemon=True).start()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=accept, daemon=True).start()
+        try:
+            yield listener.getsockname()
+        finally:
+            listener.shutdown(socket.SHUT_RDWR)
+
+
+def what_stands_between_keys_is_passed_over_by_every_way_in() -> None:
+    """Of LRU and LFU, of cluster mode and of modules; and the seconds and text scores of old versions."""
+    fields = b"\x01\x05\x02\x81" + bytes(8) + b"\x03" + bytes(4) + b"\x04" + bytes(8) + b"\x05\x02ab\x05\xc0\x07\x00"
+    module, metadata = b"\x81" + b"i" * 8 + fields, b"\xf3\x02" + (b"name" + fields) * 2
+    scores, aux = b"\x03\x01a\x031.5\x01b\xfe\x01c\xff", b"\xf7\x81" + b"i" * 8 + b"\x02\x01" + fields
+    keys = b"\xfd" + struct.pack("<I", 2 ** 31 - 1) + b"\xf8\x80\x00\x01\x00\x00\x03\x01z" + scores + b"\xf9\xff\x00\x01f\x01v"
+    dumps = {b"z": sealed(b"\x03" + scores), b"f": sealed(metadata + b"\x00\x01v"), b"m": sealed(metadata + b"\x07" + module)}
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node, path, to = cluster.nodes[0], Path(cluster.directory, "file"), ("--to", url_of(cluster), "--verify", "all")
+        node.call("FLUSHALL")
+
+        def check(deadline: int = 2 ** 31 - 1) -> None:
+            assert node.call("ZRANGE", "z", 0, -1, "WITHSCORES") == [b"c", b"-inf", b"a", b"1.5", b"b", b"inf"]
+            assert [node.call("EXPIRETIME", "z"), node.call("TTL", "f"), node.call("GET", "f")] == [deadline, -1, b"v"]
+            assert node.call("DBSIZE") == 2
+            node.call("FLUSHALL")
+
+        left_out, end = "key 'm': left out: a module's value", aux + b"\xff" + bytes(8)
+        for head in (b"REDIS0013" + aux + b"\xfe\x00\xf4\x7f\xff\x02\x01" + metadata, b"VALKEY080\xf3\x03job\x02\x00\x05\x09\x7f\xff"):
+            rdb = head + b"\xfc" + struct.pack("<Q", 2 ** 42) + b"\x07\x01m" + module + keys + end
+            for commands in (b"", encode(["SET", "f", "v"])):
+                path.write_bytes(rdb + commands)
+                assert left_out in run_import(path, *to, status=2)
+                check()
+            with server_of(rdb, dumps) as address:
+                url = "redis://%s:%d" % address
+                assert left_out in run_import(url, *to, status=2)
+                check()
+                assert left_out in run_import(url, "--scan", *to, status=2)
+                check(deadline=-1)
+                node.call("REPLICAOF", *address)
+                wait_until(lambda: "key 'm' of database 0 has a module's" in node.info("replication").get("master_link_problem", ""),
+                           "the key is not named")
+            with server_of(head + keys + end, dumps) as address:
+                node.call("REPLICAOF", *address)
+                wait_until(lambda: is_connected(node), "the cluster does not follow")
+                node.call("REPLICAOF", "NO", "ONE")
+                check()
+
+
 TESTS = [long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
+         what_stands_between_keys_is_passed_over_by_every_way_in,
          a_server_without_the_data_is_not_copied_as_empty, a_redis_cluster_is_copied_whole_or_that_is_told]
