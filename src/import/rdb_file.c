@@ -14,7 +14,8 @@
 #include "import/rdb_forms.h"
 #include "import/rdb_pieces.h"
 
-#define MAGIC_SIZE 9 /* "REDIS" and four digits, or "VALKEY" and three */
+#define MAGIC_SIZE 9   /* "REDIS" and four digits, or "VALKEY" and three */
+#define OPCODE_MIN 128 /* types count up from 0, opcodes down from 255 */
 #define LIBRARY_SIZE_MAX (64 << 20)
 
 struct rdb_file {
@@ -144,7 +145,9 @@ static bool read_opcode(struct rdb_file *f, uint8_t opcode, bool *is_key)
         return form_skip(f->in, f->version >= RDB_VERSION_VALKEY ? "S*(LL)" : FORM_KEY_META);
     default:
         *is_key = true;
-        return true;
+        return opcode < OPCODE_MIN ||
+               input_fail(f->in, "opcode %u of RDB version %u is unknown: the data is damaged, or "
+                          "of a newer server (try avow-import --scan)", opcode, f->version);
     }
 }
 

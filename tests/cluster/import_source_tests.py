@@ -244,6 +244,8 @@ def what_stands_between_keys_is_passed_over_by_every_way_in() -> None:
                 wait_until(lambda: is_connected(node), "the cluster does not follow")
                 node.call("REPLICAOF", "NO", "ONE")
                 check()
+        path.write_bytes(b"REDIS0015\xf2\x01\x02" + keys + end)
+        assert "opcode 242 of RDB version 15" in run_import(path, *to, status=1)
 
 
 TESTS = [long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
