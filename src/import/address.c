@@ -18,11 +18,11 @@ bool is_address(const char *text)
     return strstr(text, "://") != NULL;
 }
 
-/* %XX as in any URL: a password may hold any byte. False: it does not fit, or is no such text. */
+/* %XX as in any URL: any byte but zero. False: it does not fit, or is no such text. */
 static bool unescape(const char *from, size_t size, char *to, size_t to_size)
 {
     for (size_t i = 0; i < size; i++, to_size--) {
-        char digits[3] = {0}, *end = digits;
+        char digits[3] = {0};
         if (to_size < 2)
             return false;
         if (from[i] != '%') {
@@ -32,8 +32,8 @@ static bool unescape(const char *from, size_t size, char *to, size_t to_size)
         if (size - i < 3)
             return false;
         memcpy(digits, from + i + 1, 2);
-        *to++ = (char)strtoul(digits, &end, 16);
-        if (*end != '\0')
+        *to = (char)strtoul(digits, NULL, 16);
+        if (strspn(digits, "0123456789abcdefABCDEF") != 2 || *to++ == '\0')
             return false;
         i += 2;
     }
@@ -70,18 +70,19 @@ enum status address_parse(const char *text, const char *secret, struct address *
     const char *behind = host + size;
     if (*host == '[') { /* IPv6 */
         host++;
-        size = strcspn(host, "]");
-        behind = host + size + (host[size] == ']');
+        size = strchr(host, ']') == NULL ? 0 : strcspn(host, "]");
+        behind = host + size + (size > 0);
     }
     if (size == 0 || size >= sizeof(a->host))
         return fail(e, STATUS_INVALID, "the address names no host: %s", form);
     memcpy(a->host, host, size);
     if (*behind == ':') {
         char *end;
-        a->port = (int)strtol(behind + 1, &end, 10);
+        const long port = strtol(behind + 1, &end, 10);
+        a->port = port > 0 && port <= UINT16_MAX ? (int)port : 0;
         behind = end;
     }
-    if (a->port <= 0 || a->port > 65535 || (*behind != '\0' && strcmp(behind, "/") != 0))
+    if (a->port == 0 || (*behind != '\0' && strcmp(behind, "/") != 0))
         return fail(e, STATUS_INVALID,
                     "what follows the host is no port: all databases are copied");
     return STATUS_OK;

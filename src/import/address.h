@@ -1,4 +1,4 @@
-/* address.h -- redis://[user[:password]@]host[:port][/db]; rediss:// is the same in TLS */
+/* address.h -- redis://[user[:password]@]host[:port]; rediss:// is the same in TLS */
 
 #ifndef IMPORT_ADDRESS_H
 #define IMPORT_ADDRESS_H

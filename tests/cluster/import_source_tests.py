@@ -248,6 +248,24 @@ def what_stands_between_keys_is_passed_over_by_every_way_in() -> None:
         assert "opcode 242 of RDB version 15" in run_import(path, *to, status=1)
 
 
+def an_address_means_what_it_says_or_is_refused() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *AT_ONCE, "--bind", "127.0.0.1", "-::1") as source:
+        cluster.form()
+        port, to = source.address[1], ("--to", url_of(cluster))
+        source.client.call("ACL", "SETUSER", "u@x", "on", ">p:/@% é", "~*", "+@all")
+        try:
+            Client(("::1", port)).close()
+            host = "[::1]"
+        except OSError:
+            host = "[127.0.0.1]"
+        run_import(f"redis://u%40x:p%3A%2f%40%25%20%C3%A9@{host}:{port}/", *to)
+        for address, says in ((f"u%40x:p@{host}:{port}", "WRONGPASS"), (f"{host}:{port + 2 ** 32}", "no port"),
+                              (f"{host}:{port}/1", "all databases are copied"), (f"{host[:-1]}:{port}", "names no host"),
+                              *((f":{secret}@{host}:{port}", "a wrong %XX") for secret in ("%00a", "%-1", "%4", "%zz"))):
+            assert says in run_import("redis://" + address, *to, status=1), address
+
+
 TESTS = [long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
          what_stands_between_keys_is_passed_over_by_every_way_in,
+         an_address_means_what_it_says_or_is_refused,
          a_server_without_the_data_is_not_copied_as_empty, a_redis_cluster_is_copied_whole_or_that_is_told]
