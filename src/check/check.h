@@ -75,6 +75,8 @@ struct skip_options {
 int check_skip(struct node_dir *n, const struct skip_options *options);
 
 int check_failed(const struct error *e);
+/* Says that the directory is of a newer version; the exit status. */
+int check_too_new(const struct node_dir *n);
 
 /* A configuration of self alone, for a new cluster: the payload of its CONFIG entry. */
 void members_alone(const struct members *m, uint64_t self, struct buf *payload);

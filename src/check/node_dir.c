@@ -85,6 +85,19 @@ static enum status find_quarantine(struct node_dir *n, struct error *e)
     return status;
 }
 
+static enum status lacks_log(const struct node_dir *n, struct error *e)
+{
+    bool has_state = false;
+    const enum status status = disk_exists(n->disk, n->dir, "state/CURRENT", &has_state, e);
+    if (status != STATUS_OK)
+        return status;
+    if (has_state)
+        return fail(e, STATUS_NOT_FOUND, "%.200s has a state, but its log is lost or not mounted "
+                    "(avow-check salvage keeps the state)", n->dir);
+    return fail(e, STATUS_NOT_FOUND, "%.200s is not the directory of a node: it has no log in it",
+                n->dir);
+}
+
 enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only, struct error *e)
 {
     *n = (struct node_dir){.disk = disk_real(), .dir = dir};
@@ -99,13 +112,15 @@ enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only, s
         status = disk_list(n->disk, path, &names, e);
     buf_clear(&names);
     if (status == STATUS_NOT_FOUND)
-        return fail(e, status, "%.200s is not the directory of a node: it has no log in it", dir);
+        return lacks_log(n, e);
     if (status == STATUS_OK)
         status = disk_lock(dir, &n->lock, e);
     if (status == STATUS_OK)
         status = find_quarantine(n, e);
     if (status == STATUS_OK)
         status = log_store_open(&options, &n->log, &n->recovered, e);
+    if (status == STATUS_NOT_FOUND)
+        return lacks_log(n, e);
     if (status == STATUS_OK)
         status = open_state(n, e);
     if (status != STATUS_OK)
@@ -145,6 +160,13 @@ enum status node_dir_open_remains(struct node_dir *n, const char *dir, struct er
                     " does not give: %.300s", cause.text);
     read_state(n);
     return STATUS_OK;
+}
+
+int check_too_new(const struct node_dir *n)
+{
+    fprintf(stderr, "avow-check: the cluster had feature level %u, and this version knows %u: "
+                    "use the newer version\n", n->level, FEATURE_LEVEL_MAX);
+    return 1;
 }
 
 void node_dir_close(struct node_dir *n)

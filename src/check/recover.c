@@ -89,11 +89,8 @@ int check_recover(struct node_dir *n, bool confirmed)
         fprintf(stderr, "avow-check: this directory never belonged to a cluster\n");
         return 1;
     }
-    if (n->level > FEATURE_LEVEL_MAX) { /* what we cannot read would not be kept */
-        fprintf(stderr, "avow-check: the cluster had feature level %u, and this version knows %u: "
-                        "use the newer version\n", n->level, FEATURE_LEVEL_MAX);
-        return 1;
-    }
+    if (n->level > FEATURE_LEVEL_MAX) /* what we cannot read would not be kept */
+        return check_too_new(n);
     if (n->applied_index < n->recovered.base_index) {
         fprintf(stderr, "avow-check: the state is damaged (see avow-check verify): recover another"
                         " node\n");

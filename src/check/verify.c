@@ -9,6 +9,7 @@
 
 #include "check/check.h"
 #include "kv/kv.h"
+#include "machine/entry.h"
 #include "machine/verify.h"
 
 struct census {
@@ -74,6 +75,8 @@ static int verify_fit(const struct node_dir *n)
 int check_verify(struct node_dir *n)
 {
     const struct log_recovered *r = &n->recovered;
+    if (n->level > FEATURE_LEVEL_MAX) /* its rows would look like damage */
+        return check_too_new(n);
     printf("log: %" PRIu64 " entries, %" PRIu64 " bytes, every checksum right\n",
            r->last_index - r->base_index, r->bytes);
     int mistakes = verify_fit(n);

@@ -155,5 +155,23 @@ def the_doctor_sees_a_majority_that_runs_without_its_data() -> None:
             wait_for("the lost majority is told", lambda: b"of 3 voters, 2 run on an empty" in node.call("RAFT", "DOCTOR"))
 
 
+def what_a_directory_lacks_is_named() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        log, state = os.path.join(node.home, "log"), os.path.join(node.home, "state")
+        assert "not the directory of a node" in check(node, "info", want=1)
+        cluster.form()
+        assert node.terminate() == 0
+        os.rename(state, state + ".away")
+        assert "state: none yet" in check(node, "verify")
+        assert "holds no commands" in check(node, "skip", "1", want=1)
+        assert "does not have entry 999 yet" in check(node, "skip", "999")
+        os.rename(state + ".away", state)
+        shutil.rmtree(log)
+        assert "avow-check salvage" in check(node, "verify", want=1)
+        os.mkdir(log)
+        assert "avow-check salvage" in check(node, "recover", "--new-cluster", "--yes", want=1)
+
+
 TESTS = [a_new_cluster_is_made_of_one_node_s_remains, flipped_bytes_are_found, a_log_that_was_cut_is_shown,
-         the_doctor_sees_a_majority_that_runs_without_its_data]
+         what_a_directory_lacks_is_named, the_doctor_sees_a_majority_that_runs_without_its_data]

@@ -196,6 +196,8 @@ def the_directory_of_a_newer_version_is_not_recovered_by_an_older_one():
         assert code == 0 and "feature level %d, of a newer version" % (NEWEST + 1) in said, said
         code, said = avow_check("recover", node.home, "--new-cluster", "--yes")
         assert code == 1 and "use the newer version" in said, said
+        code, said = avow_check("verify", node.home)
+        assert code == 1 and "use the newer version" in said and "WRONG" not in said, said
         node.start()
         cluster.wait_ready(node)
     finally:
