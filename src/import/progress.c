@@ -32,7 +32,7 @@ void progress_show(struct progress *p, uint64_t done, uint64_t bytes)
     fprintf(stderr, "%s%" PRIu64 " keys and commands, %.0f a second", p->is_terminal ? "\r" : "",
             done, (double)done / seconds);
     if (p->total > 0 && bytes > 0) {
-        const double part = (double)bytes / (double)p->total;
+        const double part = (double)(p->passed + bytes) / (double)p->total;
         fprintf(stderr, ", %.0f %%, %.0f s left", 100 * part, seconds / part - seconds);
     }
     fputs(p->is_terminal ? "  \033[K" : "\n", stderr);

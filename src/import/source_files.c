@@ -70,8 +70,8 @@ static bool read_file(struct files *f, size_t i, struct target *target, struct p
     struct sender sender = {target, p, &in};
     const struct rdb_visitor send = sender_visitor(&sender);
     bool right = file_list_open(&f->list, i, &in);
-    if (right && target != NULL)
-        p->total = in.size;
+    if (target == NULL)
+        p->total += in.size;
     if (right && rdb_is_next(&in)) {
         right = rdb_file_read(&in, target == NULL ? &look : &send);
         if (right)
@@ -85,6 +85,8 @@ static bool read_file(struct files *f, size_t i, struct target *target, struct p
         right = read_commands(f, &in, target, p, i + 1 == f->list.count);
     if (!right)
         *e = in.error.status != STATUS_OK || target == NULL ? in.error : *target_error(target);
+    if (target != NULL)
+        p->passed += in.size;
     input_close(&in);
     return right;
 }

@@ -298,8 +298,25 @@ def a_log_may_end_at_any_byte() -> None:
             assert cluster.nodes[0].call("GETDEL", "n") == (b"2" if size == len(whole) else b"1"), size
 
 
+def progress_is_of_all_files_of_a_log() -> None:
+    """A terminal gets a line at the first command after a second; the manifest takes that long."""
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        manifest, (screen, terminal) = Path(cluster.directory, "a.manifest"), os.openpty()
+        os.mkfifo(manifest)
+        Path(cluster.directory, "a.aof").write_bytes(encode(["INCR", "n"]))
+        with subprocess.Popen([IMPORT, manifest, "--to", url_of(cluster), "--replace"], stdout=terminal, stderr=terminal) as process:
+            os.close(terminal)
+            with open(manifest, "w", encoding="ascii") as file:
+                time.sleep(1)
+                file.write("# four times\n" + "file a.aof seq 1 type i\n" * 4)
+            assert process.wait(60) == 0
+        with open(screen, "rb", buffering=0) as shown:
+            assert b", 25 %, " in shown.readline()
+
+
 TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
-         a_log_may_end_at_any_byte,
+         progress_is_of_all_files_of_a_log, a_log_may_end_at_any_byte,
          a_copy_outlasts_a_lost_majority, a_copy_outlasts_a_restart_of_its_node, a_value_that_cannot_be_compared_is_not_called_absent,
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
          a_node_may_restart_or_close_connections_while_the_source_is_quiet, failures_and_restarts_are_handled_without_batches_too,
