@@ -199,6 +199,7 @@ def a_manifest_is_never_guessed() -> None:
         cluster.nodes[0].call("FLUSHALL")
         source.client.call("SET", "key", 1)
         home, to = Path(source.file("appendonlydir")), ("--to", url_of(cluster))
+        assert "without a manifest" in run_import(source.directory, *to, status=1)
         (home / "other.aof.manifest").write_text("")
         assert "several manifests" in run_import(home, *to, status=1)
         assert "names no file" in run_import(home / "other.aof.manifest", *to, status=1)
@@ -315,7 +316,26 @@ def progress_is_of_all_files_of_a_log() -> None:
             assert b", 25 %, " in shown.readline()
 
 
+def what_the_target_refuses_is_named_and_comes_with_the_next_run() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as source:
+        cluster.form()
+        node, words = cluster.nodes[0], (source.file("dump.rdb"), "--to", url_of(cluster))
+        source.client.call("MSET", "small", 1, "large", os.urandom(2 << 20), "packed", bytes(2 << 20))
+        source.client.call("RPUSH", "pieces", *(os.urandom(1 << 20) for _ in range(9)))
+        source.client.call("SAVE")
+        node.call("CONFIG", "SET", "proto-max-bulk-len", "1mb", "maxmemory", 1)
+        text = run_import(*words, status=2)
+        assert "key 'small': OOM" in text and "4 refused" in text, text
+        node.call("FLUSHALL")
+        node.call("CONFIG", "SET", "maxmemory", 0)
+        text = run_import(*words, status=2)
+        assert text.count("than proto-max-bulk-len") == 3 and node.call("KEYS", "*") == [b"small"], text
+        node.call("CONFIG", "SET", "proto-max-bulk-len", "512mb")
+        assert "3 keys restored" in run_import(*words, "--verify", "all")
+
+
 TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
+         what_the_target_refuses_is_named_and_comes_with_the_next_run,
          progress_is_of_all_files_of_a_log, a_log_may_end_at_any_byte,
          a_copy_outlasts_a_lost_majority, a_copy_outlasts_a_restart_of_its_node, a_value_that_cannot_be_compared_is_not_called_absent,
          a_command_that_fails_within_a_transaction_is_told, a_source_that_closes_idle_connections_is_followed_to_the_end,
