@@ -29,11 +29,12 @@ static bool send_words(const redisContext *c, const char *const *words, size_t c
            stop(e, "the source ended the connection: %s", strerror(errno));
 }
 
-/* A source that does not know an option goes on without it. */
+/* A source that does not know an option goes on without it. To a replica that names no version
+ * Valkey 9.1 sends RDB 11, or nothing if that cannot hold its data. */
 static bool introduce(redisContext *c, bool wants_stream, struct error *e)
 {
     static const char *const words[] = {"PING", "REPLCONF capa eof capa psync2",
-                                        "REPLCONF rdb-only 1"};
+                                        "REPLCONF version 9.0.0", "REPLCONF rdb-only 1"};
     for (size_t i = 0; i < ARRAY_COUNT(words) - wants_stream; i++) {
         redisReply *reply = redisCommand(c, words[i]);
         const bool is_gone = reply == NULL;

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from unittest import mock
 
-from avow import Client, Cluster, Skipped, encode, free_ports
+from avow import Client, Cluster, ReplyError, Skipped, encode, free_ports
 from follow_tests import is_connected, told_by, wait_until
 from import_tests import IMPORT, Source, run_import, sources, url_of
 
@@ -184,9 +184,13 @@ def server_of(rdb: bytes, dumps: dict[bytes, bytes]) -> Iterator[tuple[str, int]
     def answer(connection: socket.socket) -> None:
         requests = Client.__new__(Client)
         requests.socket, requests.buffer = connection, bytearray()
+        takes_rdb = not rdb.startswith(b"VALKEY")
         with connection, contextlib.suppress(ConnectionError):
             while True:
                 name, *more = requests.receive()
+                takes_rdb = takes_rdb or more == [b"version", b"9.0.0"]
+                if name == b"PSYNC" and not takes_rdb:
+                    return
                 if name == b"DUMP":
                     connection.sendall(b"$%d\r\n%s\r\n" % (len(dumps[more[0]]), dumps[more[0]]))
                 elif more[:1] != [b"ACK"]:
@@ -265,7 +269,25 @@ def an_address_means_what_it_says_or_is_refused() -> None:
             assert says in run_import("redis://" + address, *to, status=1), address
 
 
-TESTS = [long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
+def deadlines_of_fields_come_from_a_server_that_runs() -> None:
+    for program in sources():
+        with Cluster(1, namespaces=False) as cluster, Source(program, *AT_ONCE) as source:
+            try:
+                source.client.call("HSETEX", "hash", "PXAT", 2 ** 42, "FIELDS", 1, "a", 1)
+            except ReplyError:
+                continue
+            cluster.form()
+            node, ask = cluster.nodes[0], ("HPEXPIRETIME", "hash", "FIELDS", 2, "a", "b")
+            run_import(source.url(), "--to", url_of(cluster), "--verify", "all")
+            assert node.call(*ask) == [2 ** 42, -2]
+            node.call("REPLICAOF", *source.address)
+            wait_until(lambda: is_connected(node), "the cluster does not follow")
+            source.client.call("HSETEX", "hash", "EX", 1000, "FIELDS", 1, "b", 1)
+            wait_until(lambda: node.call(*ask) == source.client.call(*ask), "the deadlines differ")
+
+
+TESTS = [deadlines_of_fields_come_from_a_server_that_runs,
+         long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
          what_stands_between_keys_is_passed_over_by_every_way_in,
          an_address_means_what_it_says_or_is_refused,
          a_server_without_the_data_is_not_copied_as_empty, a_redis_cluster_is_copied_whole_or_that_is_told]
