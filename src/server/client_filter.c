@@ -9,10 +9,12 @@ void client_flags(const struct conn *c, char flags[static CLIENT_FLAGS_MAX])
         bool is_set;
         char letter;
     } all[] = {
-        {c->is_monitor, 'O'}, {pubsub_is_subscriber(c), 'P'}, {c->session.in_multi, 'x'},
+        {c->is_monitor, 'O'}, {conn_class(c) == CLIENT_REPLICA, 'S'},
+        {pubsub_is_subscriber(c), 'P'}, {c->session.in_multi, 'x'},
         {c->is_paused || c->blocked != NULL, 'b'}, {c->tracker.is_on, 't'},
         {c->tracker.is_broken, 'R'}, {c->tracker.is_bcast, 'B'}, {c->state == CONN_CLOSING, 'c'},
-        {c->session.no_evict, 'e'}, {c->session.no_touch, 'T'}, {c->session.imports, 'I'},
+        {c->is_unix, 'U'}, {c->session.no_evict, 'e'}, {c->session.no_touch, 'T'},
+        {c->session.imports, 'I'},
     };
     size_t n = 0;
     for (size_t i = 0; i < ARRAY_COUNT(all); i++)

@@ -85,6 +85,8 @@ struct slot {
  *   any            CLOSED   all was sent, or it broke; freed in this turn   conn_close() */
 enum conn_state { CONN_OPEN, CONN_ALONE, CONN_CLOSING, CONN_CLOSED };
 
+#define CONN_ADDRESS_MAX 112 /* the longest path of a unixsocket, and ":0" */
+
 struct conn {
     struct server *server;
     struct queue_node node;       /* all connections */
@@ -102,7 +104,7 @@ struct conn {
     struct event read_event, write_event;
     struct event close_event; /* while blocked, when little is read */
     uint64_t id;
-    char address[64], local_address[64];
+    char address[CONN_ADDRESS_MAX], local_address[CONN_ADDRESS_MAX];
 
     struct buf in, out;
     struct slot *replying; /* was begun and is not complete; NULL: none */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -109,6 +110,10 @@ static void admit(struct server *s, struct stream *stream, const struct sockaddr
     struct conn *c = conn_new_stream(s, stream);
     c->is_local = is_loopback(address);
     c->is_unix = address->ss_family == AF_UNIX;
+    if (c->is_unix) {
+        snprintf(c->address, sizeof(c->address), "%s:0", s->config.unixsocket);
+        memcpy(c->local_address, c->address, sizeof(c->local_address));
+    }
     c->on_sentinel_port = is_sentinel_port;
     c->is_sentinel = is_sentinel_port && s->config.sentinel_open;
     certificate_login_begin(c);

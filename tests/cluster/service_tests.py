@@ -6,9 +6,11 @@ import subprocess
 import tempfile
 import time
 
-from avow import Cluster
+from avow import Cluster, free_ports
 from backup_tests import archived, backup
+from input_tests import fails_with
 from recover_tests import CHECK
+from snapshot_tests import log_says, wait_for
 
 PATIENCE = 10  # SERVICE_PATIENCE_US
 
@@ -153,7 +155,33 @@ def a_lone_node_needs_no_consensus_thread_until_others_come():
         cluster.check_logs()
 
 
+def a_unixsocket_names_its_clients_and_is_taken_over_only_from_the_dead() -> None:
+    def ask(*words: str) -> str:
+        return subprocess.run(["redis-cli", "-s", path, *words], capture_output=True, text=True, timeout=30).stdout.strip()
+
+    with Cluster(1, namespaces=False) as cluster:
+        node, path = cluster.nodes[0], os.path.join(cluster.directory, "socket-").ljust(90, "x")
+        node.options = ["--unixsocket", path]
+        cluster.form()
+        node.kill()
+        node.start()
+        cluster.wait_ready(node)
+        other = ["--port", str(free_ports(1)[0]), "--dir", cluster.directory, "--unixsocket"]
+        fails_with([*other, path], "another process listens there")
+        fails_with([*other, os.path.join(node.home, "avow.log")], "a file that is no socket")
+        fails_with([*other, path + "x" * 60], "the path is longer")
+        told = dict(field.split("=") for field in ask("CLIENT", "INFO").split())
+        assert (told["addr"], told["laddr"], told["flags"]) == (path + ":0", path + ":0", "U"), told
+        assert ask("CLIENT", "KILL", path + ":0") == "OK"
+        assert ask("CLIENT", "KILL", "127.0.0.1:1") == "ERR No such client"
+        assert ask("SHUTDOWN", "ABORT") == "ERR No shutdown in progress."
+        assert ask("SHUTDOWN", "SAVE", "NOSAVE") == "ERR syntax error"
+        ask("SHUTDOWN", "NOSAVE", "NOW")
+        assert node.process.wait(30) == 0 and not os.path.exists(path)
+
+
 TESTS = [a_log_file_that_was_renamed_is_opened_anew, a_fresh_volume_founds_a_cluster,
          a_lone_node_needs_no_consensus_thread_until_others_come,
          closed_streams_and_a_small_stack_do_no_harm,
-         the_service_manager_is_told_how_far_a_node_is]
+         the_service_manager_is_told_how_far_a_node_is,
+         a_unixsocket_names_its_clients_and_is_taken_over_only_from_the_dead]
