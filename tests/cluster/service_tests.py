@@ -92,6 +92,21 @@ def a_log_file_that_was_renamed_is_opened_anew() -> None:
             assert "stopped" in f.read()
 
 
+def a_log_file_that_cannot_be_opened_anew_goes_on() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        path = os.path.join(node.home, "logs")
+        os.mkdir(path)
+        os.symlink("logs.1/it", os.path.join(node.home, "avow.log"))
+        node.options = ["--logfile", path + "/it"]
+        cluster.form()
+        os.rename(path, path + ".1")
+        node.process.send_signal(signal.SIGHUP)
+        wait_for("it does not say so", lambda: log_says(node, "a new one cannot be opened"))
+        assert node.terminate() == 0
+        assert log_says(node, "stopped")
+
+
 def a_fresh_volume_founds_a_cluster() -> None:
     """contrib/avow-container, with a server that only says how it is started: ext4 has lost+found at its root."""
     top = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -180,7 +195,8 @@ def a_unixsocket_names_its_clients_and_is_taken_over_only_from_the_dead() -> Non
         assert node.process.wait(30) == 0 and not os.path.exists(path)
 
 
-TESTS = [a_log_file_that_was_renamed_is_opened_anew, a_fresh_volume_founds_a_cluster,
+TESTS = [a_log_file_that_was_renamed_is_opened_anew, a_log_file_that_cannot_be_opened_anew_goes_on,
+         a_fresh_volume_founds_a_cluster,
          a_lone_node_needs_no_consensus_thread_until_others_come,
          closed_streams_and_a_small_stack_do_no_harm,
          the_service_manager_is_told_how_far_a_node_is,
