@@ -85,6 +85,7 @@ local_run slowlog_get, slowlog_len, slowlog_reset, slowlog_help;
 local_run commandlog_get, commandlog_len, commandlog_reset, commandlog_help;
 /* local_hot_keys.c */
 local_run hotkeys_start, hotkeys_stop, hotkeys_get, hotkeys_reset, hotkeys_help;
+void hotkeys_cron(struct server *s); /* ends a session whose DURATION is over */
 /* local_latency.c */
 local_run latency_latest, latency_history, latency_reset,
     latency_graph, latency_doctor, latency_histogram, latency_help;

@@ -118,12 +118,23 @@ static void take_totals(const struct server *s, struct hot_totals *totals)
     totals->net_bytes = s->stats.input_bytes + s->stats.output_bytes;
 }
 
+static void end_session(struct server *s)
+{
+    take_totals(s, &s->hot_ended);
+    hot_keys_end(&s->hot_keys, HOT_ASKED);
+    s->hot_is_running = false;
+}
+
+void hotkeys_cron(struct server *s)
+{
+    if (s->hot_is_running && s->now_us >= s->hot_keys.sessions[HOT_ASKED].options.until_us)
+        end_session(s);
+}
+
 static bool is_running(struct server *s)
 {
-    const struct hot_session *session = &s->hot_keys.sessions[HOT_ASKED];
-    if (session->is_on && s->now_us >= session->options.until_us)
-        hot_keys_end(&s->hot_keys, HOT_ASKED);
-    return session->is_on;
+    hotkeys_cron(s);
+    return s->hot_is_running;
 }
 
 void hotkeys_start(struct server *s, struct conn *c, struct exec *x)
@@ -143,6 +154,7 @@ void hotkeys_start(struct server *s, struct conn *c, struct exec *x)
         start.options.until_us = s->now_us + (uint64_t)start.duration_s * 1000000;
     hot_keys_begin(&s->hot_keys, HOT_ASKED, &start.options);
     s->hot_count = (uint32_t)start.count;
+    s->hot_is_running = true;
     take_totals(s, &s->hot_begun);
     reply_ok(x);
 }
@@ -154,8 +166,7 @@ void hotkeys_stop(struct server *s, struct conn *c, struct exec *x)
         reply_null(x);
         return;
     }
-    take_totals(s, &s->hot_ended);
-    hot_keys_end(&s->hot_keys, HOT_ASKED);
+    end_session(s);
     reply_ok(x);
 }
 
@@ -259,7 +270,7 @@ void hotkeys_get(struct server *s, struct conn *c, struct exec *x)
         reply_null(x);
         return;
     }
-    if (is_on || s->hot_ended.at_ms < begun->at_ms) /* it runs, or has just come to its end */
+    if (is_on)
         take_totals(s, &s->hot_ended);
     const struct hot_totals *now = &s->hot_ended;
     size_t fields = 1;

@@ -340,6 +340,7 @@ static void cron(struct server *s)
     pending_cron(s);
     pubsub_cron(s);
     tracking_cron(s);
+    hotkeys_cron(s);
     server_shared_id(s, s->shared_id);
     follow_cron(s);
     migrate_cron(s);

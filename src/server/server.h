@@ -174,6 +174,7 @@ struct server {
     struct hot_keys hot_keys;
     uint32_t hot_count;          /* HOTKEYS: so many are told, */
     struct hot_totals hot_begun, hot_ended; /* of the time between the two */
+    bool hot_is_running;                    /* hot_ended is not final */
     struct latency latency;
     uint64_t slow_ticks;         /* a command that takes as long is looked at: slow log, latency */
     uint64_t script_begun;       /* ticks: where a script that runs now began */

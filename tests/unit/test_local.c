@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "conn_world.h"
+#include "server/local.h"
 #include "server/pending.h"
 
 static void what_clients_ask_and_test_by_is_there(void **state)
@@ -204,6 +205,23 @@ static void the_busiest_keys_are_told_until_they_are_forgotten(void **state)
     assert_string_equal(received(w), "+OK\r\n$-1\r\n");
 }
 
+static void the_totals_of_hot_keys_end_with_their_duration(void **state)
+{
+    struct world *w = *state;
+    struct server *s = w->server;
+    s->status.level = FEATURE_LEVEL_MAX;
+    s->config.cluster_enabled = true;
+    send_text(w, "HOTKEYS START METRICS 1 NET DURATION 2 SLOTS 3 7 3301 3300\r\nHOTKEYS GET\r\n");
+    assert_non_null(strstr(received(w), "slots\r\n*2\r\n*1\r\n:7\r\n*2\r\n:3300\r\n:3301\r\n"));
+    for (int second = 0; second < 5; second++) {
+        s->now_us += 1000000;
+        s->now_ms += 1000;
+        hotkeys_cron(s);
+    }
+    send_text(w, "HOTKEYS GET\r\n");
+    assert_non_null(strstr(received(w), "collection-duration-ms\r\n:2000\r\n"));
+}
+
 static void a_client_of_a_cluster_is_told_of_one_shard(void **state)
 {
     struct world *w = *state;
@@ -309,6 +327,7 @@ int main(void)
         TEST(clients_are_told_of_the_zone),
         TEST(a_client_of_a_cluster_is_told_of_one_shard),
         TEST(the_busiest_keys_are_told_until_they_are_forgotten),
+        TEST(the_totals_of_hot_keys_end_with_their_duration),
         cmocka_unit_test(a_busy_key_keeps_its_place_among_many_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
