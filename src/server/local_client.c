@@ -337,7 +337,7 @@ void client_kill(struct server *s, struct conn *c, struct exec *x)
 static bool parse_unblock(struct exec *x, uint64_t *id, enum client_deed *deed)
 {
     if (x->arg_count > 4) {
-        reply_wrong_arity(x);
+        reply_subcommand_error(x);
         return false;
     }
     if (x->arg_count == 4 && !arg_is(x, 3, "timeout") && !arg_is(x, 3, "error")) {

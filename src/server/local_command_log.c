@@ -53,7 +53,7 @@ static void reply_entries(const struct slowlog *log, struct exec *x, entry_reply
 static void reply_slow(struct server *s, struct exec *x, entry_reply *reply)
 {
     if (x->arg_count > 3)
-        reply_wrong_arity(x);
+        reply_subcommand_error(x);
     else
         reply_entries(&s->command_logs[COMMAND_LOG_SLOW], x, reply);
 }

@@ -164,7 +164,7 @@ uint64_t local_publish_receivers(struct server *s, const struct exec *x, bool is
 static void channels(struct server *s, struct exec *x, enum topic_kind kind)
 {
     if (x->arg_count > 3) {
-        reply_wrong_arity(x);
+        reply_subcommand_error(x);
         return;
     }
     const struct dict *topics = &s->pubsub.topics[kind];

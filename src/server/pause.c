@@ -34,10 +34,14 @@ void client_pause(struct server *s, struct conn *c, struct exec *x)
 {
     (void)c;
     enum pause pause = PAUSE_ALL;
-    if (x->arg_count > 3) {
+    if (x->arg_count > 4) {
+        reply_subcommand_error(x);
+        return;
+    }
+    if (x->arg_count == 4) {
         if (arg_is(x, 3, "write"))
             pause = PAUSE_WRITES;
-        else if (!arg_is(x, 3, "all") || x->arg_count > 4) {
+        else if (!arg_is(x, 3, "all")) {
             reply_error(x, "ERR CLIENT PAUSE mode must be WRITE or ALL");
             return;
         }
@@ -49,6 +53,10 @@ void client_pause(struct server *s, struct conn *c, struct exec *x)
     }
     if (timeout_ms < 0) {
         reply_error(x, "ERR timeout is negative");
+        return;
+    }
+    if (timeout_ms > INT64_MAX - (int64_t)s->now_ms) {
+        reply_error(x, "ERR timeout is out of range");
         return;
     }
     const uint64_t until_us = s->now_us + (uint64_t)MIN(timeout_ms, INT64_MAX / 1000) * 1000;

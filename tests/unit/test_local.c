@@ -19,6 +19,40 @@ static void what_clients_ask_and_test_by_is_there(void **state)
     assert_string_equal(received(w), "-BUSY one  two\r\n+OK\r\n");
 }
 
+#define TOO_MANY "-ERR unknown subcommand or wrong number of arguments for "
+
+static void mistakes_are_answered_as_redis_does(void **state)
+{
+    struct world *w = *state;
+    static const char *const rows[][2] = {
+        {"CLIENT PAUSE x", "-ERR timeout is not an integer or out of range"},
+        {"CLIENT PAUSE -1", "-ERR timeout is negative"},
+        {"CLIENT PAUSE 9223372036854775807", "-ERR timeout is out of range"},
+        {"CLIENT PAUSE 1 x", "-ERR CLIENT PAUSE mode must be WRITE or ALL"},
+        {"CLIENT PAUSE 1 WRITE x", TOO_MANY "'PAUSE'. Try CLIENT HELP."},
+        {"CLIENT UNBLOCK 1 x", "-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR"},
+        {"CLIENT UNBLOCK 1 ERROR x", TOO_MANY "'UNBLOCK'. Try CLIENT HELP."},
+        {"CLIENT KILL TYPE x", "-ERR Unknown client type 'x'"},
+        {"CLIENT NO-EVICT x", "-ERR syntax error"},
+        {"PUBSUB CHANNELS a b", TOO_MANY "'CHANNELS'. Try PUBSUB HELP."},
+        {"SLOWLOG GET 1 2", TOO_MANY "'GET'. Try SLOWLOG HELP."},
+        {"ACL LOG 1 2", TOO_MANY "'LOG'. Try ACL HELP."},
+        {"CONFIG SET a b c", "-ERR syntax error"},
+        {"CONFIG SET a b", "-ERR Unknown option or number of arguments for CONFIG SET - 'a'"},
+        {"CONFIG REWRITE", "-ERR The server is running without a config file"},
+        {"LATENCY GRAPH x", "-ERR No samples available for event 'x'"},
+        {"SHUTDOWN ABORT NOW", "-ERR syntax error"},
+    };
+    w->server->now_ms += 1000;
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        char line[128];
+        snprintf(line, sizeof(line), "%s\r\n", rows[i][0]);
+        send_text(w, line);
+        snprintf(line, sizeof(line), "%s\r\n", rows[i][1]);
+        assert_string_equal(received(w), line);
+    }
+}
+
 static void a_client_says_which_library_it_uses(void **state)
 {
     struct world *w = *state;
@@ -317,6 +351,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(what_clients_ask_and_test_by_is_there),
+        TEST(mistakes_are_answered_as_redis_does),
         TEST(a_client_says_which_library_it_uses),
         TEST(clients_are_found_by_what_they_are),
         TEST(commands_are_kept_for_what_is_large_in_them),
