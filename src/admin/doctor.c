@@ -143,6 +143,8 @@ static void check_leader(struct doctor *d)
 
 static void check_members(struct doctor *d)
 {
+    if (d->status->removed) /* it hears of them no more */
+        return;
     for (uint32_t i = 0; i < d->status->member_count; i++) {
         const struct member *m = &d->status->members[i];
         const uint64_t silent_ms = d->status->last_contact_ms[i];
@@ -245,7 +247,11 @@ static void check_changes(struct doctor *d)
 {
     const struct consensus_status *status = d->status;
     const struct raft_config *config = &status->raft.config;
-    if (config->outgoing.count > 0 || status->raft.config_index > status->raft.commit_index)
+    if (status->removed)
+        return;
+    /* After a start, only a leader can tell how much of the log is committed. */
+    if (config->outgoing.count > 0 ||
+        (status->raft.leader != 0 && status->raft.config_index > status->raft.commit_index))
         say(d, "wait; it needs a majority of the old voters and one of the new",
             "A change of the cluster's members is under way.");
     if (status->change_age_ms > CHANGE_SLOW_MS)

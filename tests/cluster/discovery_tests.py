@@ -284,10 +284,28 @@ def a_sentinel_client_with_a_password_passes_over_a_node_that_sheds() -> None:
         assert refusal(cluster.nodes[0], "AUTH", "secret").startswith("CLUSTERDOWN")
 
 
+def the_doctor_of_a_lone_or_removed_node_makes_nothing_up() -> None:
+    with Cluster(3, namespaces=False, options=ONE_LEADER) as cluster:
+        cluster.form()
+        first, second, last = cluster.nodes
+        assert first.call("RAFT", "REMOVE", 3) == b"OK"
+        wait_for("it does not learn of its removal", lambda: last.info("raft")["raft_service"] == "removed")
+        told = last.call("RAFT", "DOCTOR").decode()
+        assert "was removed" in told and "is down" not in told and "members is under way" not in told, told
+        wait_for("the change does not end", lambda: b"members is under way" not in second.call("RAFT", "DOCTOR")
+                 and second.info("raft")["raft_voters"] == "2")
+        first.kill()
+        second.kill()
+        second.start()
+        told = second.call("RAFT", "DOCTOR").decode()
+        assert "No leader" in told and "members is under way" not in told, told
+
+
 TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_address_of_bind, each_node_may_have_any_ports,
          sentinel_names_a_node_that_announces_no_host, a_node_that_is_cut_off_or_removed_draws_no_clients,
          a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next, the_sentinel_port_asks_for_the_password_by_default,
          an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password,
          a_sentinel_client_with_a_password_passes_over_a_node_that_sheds,
          a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is,
-         a_switch_is_told_over_tls_with_the_ports_of_tls, cluster_forget_takes_the_id_of_a_node, a_follower_that_hangs_is_not_listed]
+         a_switch_is_told_over_tls_with_the_ports_of_tls, cluster_forget_takes_the_id_of_a_node, a_follower_that_hangs_is_not_listed,
+         the_doctor_of_a_lone_or_removed_node_makes_nothing_up]
