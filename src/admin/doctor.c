@@ -348,6 +348,7 @@ static void check_certificates(struct doctor *d)
     check_certificate(d, "tls-cert-file", &facts.server);
     check_certificate(d, "tls-client-cert-file", &facts.client);
     check_certificate(d, "tls-ca-cert-file", &facts.authority);
+    check_certificate(d, "the chain of tls-cert-file or tls-client-cert-file", &facts.chain);
     if (*tls_reload_refusal(d->s) != '\0')
         say(d, "mend the file; the node sees it by itself",
             "Certificate files have changed and are not in use: %s.", tls_reload_refusal(d->s));

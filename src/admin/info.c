@@ -566,7 +566,7 @@ static void certificate_fields(struct server *s, struct buf *to, const char *who
                is_there ? (long long)left_s : 0LL);
 }
 
-/* Valkey's names. */
+/* Valkey's names, but for the chain. */
 static void info_tls(struct server *s, struct buf *to)
 {
     struct certificate_facts facts = {0};
@@ -575,6 +575,7 @@ static void info_tls(struct server *s, struct buf *to)
     certificate_fields(s, to, "server", &facts.server);
     certificate_fields(s, to, "client", &facts.client);
     certificate_fields(s, to, "ca", &facts.authority);
+    certificate_fields(s, to, "chain", &facts.chain);
 }
 
 /* --- the whole -------------------------------------------------------------------------------- */

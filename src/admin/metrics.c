@@ -540,7 +540,8 @@ static void metrics_certificates(struct server *s, struct buf *to)
     const struct {
         const char *name;
         const struct certificate_fact *fact;
-    } rows[] = {{"server", &facts.server}, {"client", &facts.client}, {"ca", &facts.authority}};
+    } rows[] = {{"server", &facts.server}, {"client", &facts.client}, {"ca", &facts.authority},
+                {"chain", &facts.chain}};
     family(to, "avow_tls_certificate_expires_seconds", "gauge",
            "How long a certificate in use is still valid; negative: it has expired.");
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)

@@ -64,12 +64,17 @@ static const char *date_text(const ASN1_TIME *time, char text[static 64])
     return text;
 }
 
+static bool has_expired(const X509 *certificate)
+{
+    return X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0;
+}
+
 /* The clock may be wrong instead: so the text has the date. */
 static enum status check_dates(const char *setting, const char *path, const X509 *certificate,
                                struct error *e)
 {
     char date[64];
-    if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0)
+    if (has_expired(certificate))
         return fail(e, STATUS_INVALID, "%s %s: the certificate expired on %s", setting, path,
                     date_text(X509_get0_notAfter(certificate), date));
     if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0)
@@ -92,18 +97,32 @@ void certificate_files_tell(const X509 *certificate, struct certificate_fact *fa
     fact->until_s = is_date ? timegm(&until) : 0;
 }
 
+static void tell_if_first(const X509 *certificate, struct certificate_fact *fact)
+{
+    struct certificate_fact other;
+    certificate_files_tell(certificate, &other);
+    if (fact->serial[0] == '\0' || other.until_s < fact->until_s)
+        *fact = other;
+}
+
 void certificate_files_tell_authorities(SSL_CTX *context, struct certificate_fact *fact)
 {
     STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
     for (int i = 0; i < sk_X509_OBJECT_num(all); i++) {
         const X509 *authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i));
-        struct certificate_fact other;
-        if (authority == NULL || X509_cmp_current_time(X509_get0_notAfter(authority)) < 0)
-            continue;
-        certificate_files_tell(authority, &other);
-        if (fact->serial[0] == '\0' || other.until_s < fact->until_s)
-            *fact = other;
+        if (authority != NULL && !has_expired(authority))
+            tell_if_first(authority, fact);
     }
+}
+
+/* Above the issuer, one that has expired is often a cross-signature that nobody needs. */
+void certificate_files_tell_chain(SSL_CTX *context, struct certificate_fact *fact)
+{
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get0_chain_certs(context, &chain);
+    for (int i = 0; i < sk_X509_num(chain); i++)
+        if (i == 0 || !has_expired(sk_X509_value(chain, i)))
+            tell_if_first(sk_X509_value(chain, i), fact);
 }
 
 /* --- certificate and key ---------------------------------------------------------------------- */

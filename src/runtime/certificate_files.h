@@ -23,6 +23,8 @@ enum status certificate_files_dh(SSL_CTX *context, const char *file, struct erro
 void certificate_files_tell(const X509 *certificate, struct certificate_fact *fact);
 /* Of all that were read from tls-ca-cert-file and are valid, the first to expire. */
 void certificate_files_tell_authorities(SSL_CTX *context, struct certificate_fact *fact);
+/* Of fact and those that are sent along with the context's certificate, the first to expire. */
+void certificate_files_tell_chain(SSL_CTX *context, struct certificate_fact *fact);
 
 /* OpenSSL's oldest complaint of this thread, in its words; forgets the others. */
 const char *tls_error_text(void);

@@ -172,6 +172,8 @@ static void tell(struct certificate_set *set)
     if (set->dials != set->accepts)
         certificate_files_tell(SSL_CTX_get0_certificate(set->dials), &facts->client);
     certificate_files_tell_authorities(set->accepts, &facts->authority);
+    certificate_files_tell_chain(set->accepts, &facts->chain);
+    certificate_files_tell_chain(set->dials, &facts->chain);
 }
 
 enum status certificates_read(const struct tls_options *options, struct certificate_set **set,

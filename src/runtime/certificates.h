@@ -47,6 +47,7 @@ struct certificate_fact {
 struct certificate_facts {
     struct certificate_fact server, client;
     struct certificate_fact authority; /* of those in tls-ca-cert-file the first to expire */
+    struct certificate_fact chain;     /* the same of those sent along with server and client */
     uint64_t mark;                     /* as certificates_mark() was when they were read */
 };
 

@@ -14,6 +14,7 @@ import urllib.request
 from collections.abc import Callable
 
 from avow import SERVER, Client, Cluster, Node, ReplyError, free_ports, make_certificates, fresh_seed, redis_py
+from config_tests import refused
 from follow_tests import is_connected, wait_until
 from import_tests import IMPORT, Source, check_same, fill, run_import, sources
 from snapshot_tests import wait_for
@@ -179,6 +180,37 @@ def refused_files_are_tried_again() -> None:
         wait_for("it is back in vain", lambda: not is_refused())
 
     with_node(scenario)
+
+
+def issue(directory: str, name: str, issuer: str, days: int, extension: str) -> None:
+    """NAME.crt; NAME.key, encrypted; and NAME.pem, with the issuer behind it."""
+    words = ("req -x509 -newkey rsa:2048 -passout pass:sesame -keyout {0}.key -out {0}.crt -subj /CN={0} -days {2} -addext {3} "
+             "-CA {1}.crt -CAkey {1}.key -passin pass:sesame").format(name, issuer, days, extension)
+    subprocess.run(["openssl", *words.split()], cwd=directory, check=True, capture_output=True)
+    with open("%s/%s.pem" % (directory, name), "wb") as chain:
+        subprocess.run(["cat", name + ".crt", issuer + ".crt"], cwd=directory, check=True, stdout=chain)
+
+
+def an_intermediate_authority_is_sent_along_and_its_end_is_told() -> None:
+    """With an encrypted key, and a group for Diffie-Hellman."""
+    with tempfile.TemporaryDirectory(prefix="avow-tls-") as directory, Cluster(2, namespaces=False) as cluster:
+        secure = Secure(cluster, cluster.nodes[0], directory)
+        issue(directory, "middle", "ca", 3, "basicConstraints=critical,CA:TRUE")
+        issue(directory, "leaf", "middle", 365, "basicConstraints=critical,CA:FALSE")
+        subprocess.run("openssl genpkey -genparam -algorithm DH -pkeyopt group:ffdhe3072 -out dh.pem".split(), cwd=directory, check=True)
+        for node in cluster.nodes:
+            node.options += ["--tls-cert-file", directory + "/leaf.pem", "--tls-key-file", directory + "/leaf.key",
+                             "--tls-key-file-pass", "sesame", "--tls-ca-cert-file", secure.ca, "--tls-replication", "required"]
+        cluster.form()
+        node, good = secure.node, certificate(directory)
+        assert secure.cli(*good, "PING") == "PONG"
+        assert "the chain of tls-cert-file or tls-client-cert-file expires in" in node.call("RAFT", "DOCTOR").decode()
+        assert 0 < int(node.info("tls")["tls_chain_cert_expires_in_seconds"]) <= 3 * 86400
+        for name, value, why in (("tls-key-file-pass", "other", "is wrong"), ("tls-key-file-pass", "", "is not set"),
+                                 ("tls-dh-params-file", secure.ca, "no Diffie-Hellman parameters")):
+            assert why in refused(Client(node.address), "CONFIG", "SET", name, value)
+        node.call("CONFIG", "SET", "tls-dh-params-file", directory + "/dh.pem")
+        assert secure.cli(*good, "PING") == "PONG"
 
 
 def clients_are_the_users_that_their_certificates_name() -> None:
@@ -538,6 +570,7 @@ TESTS = [
     new_authorities_shut_old_clients_out_and_mistakes_change_nothing,
     new_files_are_taken_while_the_node_runs,
     refused_files_are_tried_again,
+    an_intermediate_authority_is_sent_along_and_its_end_is_told,
     clients_are_the_users_that_their_certificates_name,
     a_certificate_s_user_may_kill_a_busy_script,
     tls_between_nodes_is_switched_on_under_load,
