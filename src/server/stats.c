@@ -114,11 +114,6 @@ struct command_info *commands_info_at(struct commands_info *all, size_t n)
     return n < all->count ? &all->infos[n] : NULL;
 }
 
-size_t commands_info_count(const struct commands_info *all)
-{
-    return all->count;
-}
-
 /* --- counters --------------------------------------------------------------------------------- */
 
 static size_t find_code(const struct stats *s, const char *code)

@@ -92,7 +92,6 @@ struct commands_info *commands_info_new(const struct local_row *locals, size_t c
 void commands_info_free(struct commands_info *all);
 struct command_info *commands_info_of(struct commands_info *all, const struct command *command);
 struct command_info *commands_info_at(struct commands_info *all, size_t n); /* NULL: the end */
-size_t commands_info_count(const struct commands_info *all);
 
 /* A call that took so long; track: into its histogram too. */
 void command_info_called(struct command_info *info, uint64_t ticks, bool track);
