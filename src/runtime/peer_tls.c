@@ -69,9 +69,15 @@ const char *peer_tls_broken_text(void)
     return reason == NULL ? "the TLS connection broke" : reason;
 }
 
+/* OpenSSL reads as soon as it has said hello, and the answer may be there by then. So it gets the
+ * socket to read from only when peer_tls_proceed() has seen the first byte. */
 void peer_tls_dial(struct peer_conn *c)
 {
+    BIO *nothing = BIO_new(BIO_s_mem());
+    if (nothing == NULL)
+        panic("out of memory for a TLS connection");
     c->securing = certificates_session(c->peers->certificates, TLS_TO_PEERS, c->stream.fd);
+    SSL_set0_rbio(c->securing, nothing);
     c->state = CONN_SECURING;
     event_add(c->readable, NULL);
     go_on(c); /* says hello */
@@ -93,6 +99,8 @@ bool peer_tls_proceed(struct peer_conn *c)
         link_meets_plain(c);
         return false;
     }
+    if (SSL_set_rfd(c->securing, c->stream.fd) != 1)
+        panic("out of memory for a TLS connection");
     c->has_begun = true;
     return go_on(c);
 }

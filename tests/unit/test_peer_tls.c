@@ -3,6 +3,7 @@
 #include "test.h"
 
 #include <arpa/inet.h>
+#include <openssl/ssl.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -80,6 +81,41 @@ static void nodes_with_and_without_tls_talk(void **state)
     assert_int_equal(a.consensus.refused[0] + a.consensus.refused[1], 0);
     assert_int_equal(b.consensus.refused[0] + b.consensus.refused[1], 0);
     close_both(&a, &b);
+    certificates_free(c);
+}
+
+static struct event_base *quick_base; /* of the listener */
+
+static void answer_at_once(const SSL *session, int where, int result)
+{
+    (void)result;
+    if (where != SSL_CB_CONNECT_LOOP || SSL_get_state(session) != TLS_ST_CW_CLNT_HELLO)
+        return;
+    for (int i = 0; i < 4; i++)
+        event_base_loop(quick_base, EVLOOP_NONBLOCK);
+}
+
+/* The dialer loses its processor right after it has sent its first bytes. */
+static void an_answer_may_come_before_the_dialer_looks_for_it(void **state)
+{
+    struct certificates *c = load(*state, "server.crt", "server.key");
+    SSL *session = certificates_session(c, TLS_TO_PEERS, -1);
+    SSL_CTX_set_info_callback(SSL_get_SSL_CTX(session), answer_at_once);
+    SSL_free(session);
+    const struct peers_options oa = secured(1, c, TLS_REPLICATION_YES);
+    struct peers_options listeners[] = {secured(2, c, TLS_REPLICATION_YES), options(2)};
+    for (size_t i = 0; i < ARRAY_COUNT(listeners); i++) {
+        struct end a, b;
+        listeners[i].base = quick_base = event_base_new();
+        end_open(&a, &oa);
+        end_open(&b, &listeners[i]);
+        dial_end(&a, 2, &b);
+        RUN_UNTIL(&a, NULL, event_base_loop(quick_base, EVLOOP_NONBLOCK) >= 0 &&
+                                a.consensus.up[0] == 1 && a.consensus.up[1] == 1);
+        assert_int_equal(a.consensus.refused[0] + a.consensus.refused[1], 0);
+        close_both(&a, &b);
+        event_base_free(quick_base);
+    }
     certificates_free(c);
 }
 
@@ -182,6 +218,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frames_arrive_in_tls),
         cmocka_unit_test(nodes_with_and_without_tls_talk),
+        cmocka_unit_test(an_answer_may_come_before_the_dialer_looks_for_it),
         cmocka_unit_test(where_tls_is_required_nobody_is_without),
         cmocka_unit_test(a_certificate_of_another_authority_is_refused),
         cmocka_unit_test(nobody_can_force_two_nodes_with_tls_into_plain_text),
