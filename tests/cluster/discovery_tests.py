@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import logging
 import re
+import socket
 from typing import Any
 
 from avow import ONE_LEADER, Client, Cluster, Node, ReplyError, Skipped, free_ports, redis_py
@@ -59,6 +60,33 @@ def cluster_forget_takes_the_id_of_a_node() -> None:
         assert refusal(first, "CLUSTER", "FORGET", "f" * 40) == "ERR Unknown node " + "f" * 40
         assert first.call("CLUSTER", "FORGET", name) == b"OK"
         wait_for("it is still a member", lambda: first.info("raft")["raft_voters"] == "2")
+
+
+def a_cluster_is_formed_over_ipv6_with_the_commands_of_redis() -> None:
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        raise Skipped("there is no IPv6") from None
+    with Cluster(3, namespaces=False, options=["--cluster-enabled", "yes", "--protected-mode", "yes", *ONE_LEADER]) as cluster:
+        first, second, third = cluster.nodes
+        for node in cluster.nodes:
+            node.host = "::1"
+            node.start()
+        cluster.wait_writable(nodes=[first])
+        assert first.call("RAFT", "ADD", "[::1]:%d" % (second.port + 10000)) == b"OK"
+        assert first.call("CLUSTER", "MEET", "::1", third.port) == b"OK"
+        cluster.wait_writable()
+        assert second.call("CLUSTER", "FAILOVER") == b"OK"
+        leader = [b"::1", b"%d" % second.port]
+        wait_for("it does not lead", lambda: second.info("raft")["raft_role"] == "leader"
+                 and second.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any") == leader)
+        wait_for("they are not listed", lambda: len(second.call("CLUSTER", "REPLICAS", second.call("CLUSTER", "MYID"))) == 2)
+        assert b" ::1:%d@%d myself,master " % (second.port, second.port + 10000) in second.call("CLUSTER", "NODES")
+        assert second.call("RAFT", "CLOCK", "NOW") == b"OK"
+        client = Client(second.address)
+        assert b" laddr=[::1]:%d " % second.port in client.call("CLIENT", "INFO")
+        assert second.call("CLIENT", "KILL", "[::1]:%d" % client.socket.getsockname()[1]) == b"OK"
+        assert client.socket.recv(1) == b""
 
 
 def sentinel_names_a_node_that_announces_no_host() -> None:
@@ -306,6 +334,6 @@ TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_add
          a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next, the_sentinel_port_asks_for_the_password_by_default,
          an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password,
          a_sentinel_client_with_a_password_passes_over_a_node_that_sheds,
-         a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is,
+         a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is, a_cluster_is_formed_over_ipv6_with_the_commands_of_redis,
          a_switch_is_told_over_tls_with_the_ports_of_tls, cluster_forget_takes_the_id_of_a_node, a_follower_that_hangs_is_not_listed,
          the_doctor_of_a_lone_or_removed_node_makes_nothing_up]
