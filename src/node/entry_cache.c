@@ -58,16 +58,6 @@ void entry_cache_put(struct entry_cache *c, const struct cached_entry *entry)
     c->bytes += cost(entry);
 }
 
-void entry_cache_set(struct entry_cache *c, raft_index index, struct block *block)
-{
-    CHECK(index >= c->first);
-    CHECK(index < entry_cache_next(c));
-    struct cached_entry *entry = slot(c, index);
-    CHECK(entry->block == NULL);
-    entry->block = block;
-    c->bytes += block->size;
-}
-
 static void drop(struct entry_cache *c, raft_index index)
 {
     struct cached_entry *entry = slot(c, index);

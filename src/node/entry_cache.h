@@ -38,9 +38,6 @@ void entry_cache_restart(struct entry_cache *c, raft_index next);
 /* The entry behind the newest one. Takes over the block's reference. */
 void entry_cache_put(struct entry_cache *c, const struct cached_entry *entry);
 
-/* The payload of an entry that was put without one. Takes over the block's reference. */
-void entry_cache_set(struct entry_cache *c, raft_index index, struct block *block);
-
 /* Forgets from and all behind it; the next entry put is from. from <= next. */
 void entry_cache_truncate(struct entry_cache *c, raft_index from);
 

@@ -39,12 +39,6 @@ void chaos_slow_disk(struct chaos *c, uint32_t ms)
     atomic_store(&c->slow_ms, ms);
 }
 
-bool chaos_is_broken(const struct chaos *c)
-{
-    return atomic_load(&c->is_isolated) || atomic_load(&c->cut_count) > 0 ||
-           atomic_load(&c->slow_ms) > 0;
-}
-
 uint32_t chaos_cuts(const struct chaos *c, uint64_t to[static CHAOS_CUTS_MAX])
 {
     const uint32_t count = atomic_load(&c->cut_count);

@@ -22,7 +22,6 @@ bool chaos_cut(struct chaos *c, uint64_t to); /* false: no more than so many */
 void chaos_isolate(struct chaos *c);
 void chaos_heal(struct chaos *c); /* links; not the disk */
 void chaos_slow_disk(struct chaos *c, uint32_t ms);
-bool chaos_is_broken(const struct chaos *c); /* anything */
 
 /* How many nodes are cut off, one way, and which. */
 uint32_t chaos_cuts(const struct chaos *c, uint64_t to[static CHAOS_CUTS_MAX]);
