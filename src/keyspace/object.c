@@ -74,7 +74,7 @@ static void become_absent(struct object *o)
     o->stamp = o->deadline = o->size_bytes = o->version = o->count = o->items_bytes = 0;
     o->fields_size = 0;
     o->packed = BYTES_NONE;
-    o->old_deadline = o->old_earliest = o->old_size_bytes = 0;
+    o->old_deadline = o->old_earliest = o->old_size_bytes = o->old_count = 0;
     o->old_type = TYPE_NONE;
     o->existed = o->dirty = o->packed_in_row = o->hides_due = o->earliest_is_old = false;
 }
