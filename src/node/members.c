@@ -244,6 +244,8 @@ void members_log_append(struct members_log *log, raft_index index, const struct 
 
 void members_log_install(struct members_log *log, raft_index index, const struct members *m)
 {
+    if (log->count == ARRAY_COUNT(log->at) && log->at[0].index > index)
+        return; /* as config_log_install(): the first is in force if the second is truncated */
     if (log->count > 0 && log->at[log->count - 1].index > index) {
         log->at[1] = log->at[log->count - 1];
         log->at[0].index = index;

@@ -177,6 +177,26 @@ static void entries_are_described_in_words(void **state)
     buf_clear(&requests);
 }
 
+/* A node without a state takes entries while its snapshot is on the way. */
+static void a_snapshot_leaves_the_newer_members_of_the_log(void **state)
+{
+    (void)state;
+    static struct members_log log;
+    for (uint32_t newer = 0; newer <= 2; newer++) {
+        log.count = 0;
+        members_log_append(&log, 5, &(struct members){.level = 5});
+        for (uint32_t i = 1; i <= newer; i++)
+            members_log_append(&log, 10 + i, &(struct members){.level = 10 + i});
+        members_log_install(&log, 10, &(struct members){.level = 10});
+        assert_int_equal(members_log_at(&log, 10 + newer)->level, 10 + newer);
+        if (newer == 0)
+            continue;
+        const struct members *after_truncation = members_log_at(&log, 9 + newer);
+        assert_non_null(after_truncation);
+        assert_int_equal(after_truncation->level, 9 + newer);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +205,7 @@ int main(void)
         cmocka_unit_test(the_cache_lets_go_of_what_is_settled),
         cmocka_unit_test(a_loaded_lease_is_one_that_was_published),
         cmocka_unit_test(entries_are_described_in_words),
+        cmocka_unit_test(a_snapshot_leaves_the_newer_members_of_the_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
