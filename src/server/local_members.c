@@ -52,10 +52,13 @@ static bool is_of_host(uint8_t c)
 
 static bool set_host(struct admin *what, struct bytes host)
 {
+    const uint8_t *data = bytes_data(host);
     if (host.size == 0 || host.size >= sizeof(what->host))
         return false;
+    if (data[host.size - 1] == ':' && (host.size == 1 || data[host.size - 2] != ':'))
+        return false; /* fe80::1 without a port */
     for (size_t i = 0; i < host.size; i++)
-        if (!is_of_host(bytes_data(host)[i]))
+        if (!is_of_host(data[i]))
             return false;
     memcpy(what->host, host.data, host.size);
     what->host[host.size] = '\0';

@@ -708,7 +708,7 @@ static void the_address_of_a_node_is_one(void **state)
 {
     struct world *w = *state;
     static const char *const hosts[] = {"a b", "a\\x00b", "a\\n", "\\xff\\xfe", "a;b",
-                                        "a/b", "$(a)", "a@b"};
+                                        "a/b", "$(a)", "a@b", ":", "fe80:"};
     for (size_t i = 0; i < ARRAY_COUNT(hosts); i++) {
         char line[128];
         snprintf(line, sizeof(line), "RAFT ADD \"%s:17000\"\r\n", hosts[i]);
