@@ -27,13 +27,15 @@ static void skip_end_mark(struct input *in)
 }
 
 /* The last command of an AOF may be cut off where the server was killed. */
-static bool is_torn_end(const struct input *in, uint64_t begun, bool is_last)
+static bool is_torn_end(const struct input *in, bool is_last)
 {
-    if (!is_last || in->size == 0 || in->position < in->size)
-        return false;
+    return is_last && in->size != 0 && in->position >= in->size;
+}
+
+static void tell_torn_end(const struct input *in, uint64_t begun)
+{
     fprintf(stderr, "%s: its last command, from byte %" PRIu64 " on, is not whole, and left out\n",
             in->name, begun);
-    return true;
 }
 
 /* target NULL: only looked through. */
@@ -46,7 +48,9 @@ static bool read_commands(struct files *f, struct input *in, struct target *targ
     while (right && !input_at_end(in)) {
         const uint64_t begun = in->position;
         right = command_next(in, &raw, name);
-        if (!right && is_torn_end(in, begun, is_last)) {
+        if (!right && is_torn_end(in, is_last)) {
+            if (target != NULL)
+                tell_torn_end(in, begun);
             in->error = (struct error){0};
             right = true;
             break;

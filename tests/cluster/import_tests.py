@@ -192,7 +192,7 @@ def an_append_only_directory_arrives() -> None:
         with open(os.path.join(directory, log), "ab") as file:
             file.write(b"*3\r\n$3\r\nSET\r\n$1\r\na")  # killed in the middle of a write
         text = run_import(directory, "--to", url_of(cluster))
-        assert "its last command" in text, text
+        assert text.count("its last command") == 1, text
         check_same(source.client, cluster)
         text = run_import(directory, "--to", url_of(cluster), status=1)
         assert "--replace allows that" in text, text
