@@ -206,6 +206,13 @@ void directory_keep_hash_key(const struct directory *d, const struct log_identit
                  "error=\"%s\"", e.text);
 }
 
+void directory_drop_aside(const struct directory *d)
+{
+    struct error e;
+    if (state_store_drop_aside(d->state, &e) != STATUS_OK)
+        log_warn("server", "a damaged state stays until the next start", "error=\"%s\"", e.text);
+}
+
 /* In the state of another cluster every key would seem absent. Where the copy of the hash key is
  * missing or differs, the rows decide. */
 static enum status check_hash_key(const struct directory *d, const struct log_identity *identity,

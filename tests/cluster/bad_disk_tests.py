@@ -468,14 +468,14 @@ def a_damaged_state_stays_until_another_voter_offers_one() -> None:
             start_damaged(last)
             last.kill()
         shutil.rmtree(state + "1")
-        for name in ("1", "CURRENT"):
-            os.rename(aside + name, state + name)
+        shutil.copytree(aside, state, dirs_exist_ok=True)
         assert files_of(last, "state/1", ".sst") == tables
         os.unlink(state + "1/DAMAGED")
         for node in (last, other):
             node.start()
         wait_for("no snapshot came", lambda: log_says(other, "a snapshot was installed"), 30)
         cluster.wait_ready(other)
+        assert not os.path.exists(aside), "it would be kept instead of the next damaged state"
         last.kill()
         start_damaged(last)
         cluster.wait_ready(last)
