@@ -9,11 +9,19 @@
 #define TOLD_ELECTIONS 5 /* a node that is overloaded answers late, and still counts */
 #define TELLING_LEVEL 10 /* all builds of this feature level tell */
 
+/* Without a state, applied_index is where the log begins. */
+static bool has_state_to_serve(const struct consensus *c)
+{
+    struct raft_status at;
+    raft_status(c->raft, &at);
+    return c->told_service == SERVICE_FULL && !at.state_lost;
+}
+
 void pace_tell(const struct consensus *c, struct raft_message *m)
 {
     if (m->type == RAFT_MSG_HEARTBEAT)
         m->index = c->pace.majority;
-    else if (m->type == RAFT_MSG_HEARTBEAT_REPLY && c->told_service == SERVICE_FULL)
+    else if (m->type == RAFT_MSG_HEARTBEAT_REPLY && has_state_to_serve(c))
         m->index = c->applied_index;
 }
 

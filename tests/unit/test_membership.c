@@ -529,6 +529,43 @@ static void a_forwarded_request_whose_answer_is_lost_gets_it_again(void **state)
     net_free(n);
 }
 
+/* --- a second member is not well -------------------------------------------------------------- */
+
+/* Its log is cut behind its first entry, and it starts with an empty state. */
+static void lose_state(struct net *n, int slot)
+{
+    net_crash(n, slot, KV_MEM_KILL);
+    net_run(n, SECOND);
+    struct kv_mem_disk *disk = kv_mem_disk_copy(net_disk(n, slot), 7);
+    const struct log_store_options options = {.disk = kv_mem_disk(disk), .dir = "node"};
+    const struct log_write cut = {.compact_index = 1, .compact_term = 1};
+    struct log_store *log;
+    struct log_recovered found;
+    struct error e;
+    assert_int_equal(log_store_open(&options, &log, &found, &e), STATUS_OK);
+    assert_int_equal(log_store_write(log, &cut, 1, &e), STATUS_OK);
+    log_recovered_clear(&found);
+    log_store_close(log);
+    net_set_disk(n, slot, disk);
+    net_start(n, slot, false);
+    net_run(n, SECOND);
+    struct consensus_status *status = net_status(n, slot);
+    assert_true(status->raft.state_lost);
+    free(status);
+}
+
+/* The leader would drop its own state for a bad block, and no voter could lead. */
+static void a_voter_without_a_state_is_not_taken_to_have_one(void **state)
+{
+    (void)state;
+    struct net *n = net_new(50);
+    net_form(n, 3);
+    lose_state(n, 1);
+    assert_true(snapshot_state_is_elsewhere(net_consensus(n, 0), 2));
+    assert_false(snapshot_state_is_elsewhere(net_consensus(n, 0), 3));
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -553,6 +590,7 @@ int main(void)
         cmocka_unit_test(without_a_majority_of_equal_digests_nobody_is_quarantined),
         cmocka_unit_test(spares_that_report_first_raise_no_alarm),
         cmocka_unit_test(a_forwarded_request_whose_answer_is_lost_gets_it_again),
+        cmocka_unit_test(a_voter_without_a_state_is_not_taken_to_have_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
