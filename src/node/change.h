@@ -62,6 +62,7 @@ struct change {
     raft_index reached;       /* CATCH_UP: what the learner had when it was looked at last */
     uint64_t since_us;        /* CATCH_UP: it has to speak after this; 0 = whenever it did */
     uint64_t astray_us;       /* CATCH_UP: since then its address seems wrong; 0 = it does not */
+    uint64_t doubt_us;        /* since when its voters seem too few; 0 = they do not */
 };
 
 /* Whether op dials an empty node at an address. */
@@ -102,8 +103,10 @@ void membership_introduce(struct consensus *c, raft_node node);
 bool member_is_alive(const struct consensus *c, raft_node node);
 /* Heard since it last came back, and hardly behind: fit to vote. */
 bool learner_is_ready(const struct consensus *c, raft_node node);
-/* Of a majority of the voters in config something was heard lately. */
+/* A majority of the voters in config has answered this leader lately, and is not about to heal. */
 bool config_can_decide(const struct consensus *c, const struct raft_config *config);
+/* The same of the voters in force, if node falls out. */
+bool majority_stays_without(const struct consensus *c, raft_node node);
 /* A learner at address that is newer than old: somebody began to replace old by it. 0 = none. */
 raft_node learner_beside(const struct consensus *c, raft_node old,
                          const struct peer_address *address);

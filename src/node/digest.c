@@ -148,7 +148,7 @@ static bool may_heal(const struct consensus *c, raft_node node)
     for (size_t i = 0; i < c->changes_used; i++)
         if (change_dials(c->changes[i].op) && c->changes[i].step != CHANGE_FREE)
             return false;
-    return c->config.incoming.count > 2; /* a majority stays */
+    return majority_stays_without(c, node);
 }
 
 void digest_receive(struct consensus *c, raft_node from, const struct wire_digest *report)
@@ -216,7 +216,7 @@ static bool is_wrong_at(const struct digests *d, const struct wire_verdict *verd
     return false; /* said of a time that we do not remember */
 }
 
-void digest_verdict(struct consensus *c, const struct wire_verdict *verdict)
+void digest_verdict(struct consensus *c, raft_node from, const struct wire_verdict *verdict)
 {
     struct digests *d = &c->digests;
     if (verdict->node != c->identity.node_id)
@@ -224,6 +224,8 @@ void digest_verdict(struct consensus *c, const struct wire_verdict *verdict)
     if (is_wrong_at(d, verdict))
         find_self_wrong(c, verdict->index);
     if (!verdict->may_heal || !d->is_quarantined || !c->o.auto_heal || d->heal_begun)
+        return;
+    if (from != c->leader) /* a later one may count on this node by now */
         return;
     d->heal_begun = true;
     log_warn("digest", "this node's state and log are thrown away, it comes back as a new node",

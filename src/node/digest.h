@@ -44,7 +44,7 @@ struct digests {
 
 void digest_mail(struct consensus *c, raft_index index, uint64_t digest);
 void digest_receive(struct consensus *c, raft_node from, const struct wire_digest *report);
-void digest_verdict(struct consensus *c, const struct wire_verdict *verdict);
+void digest_verdict(struct consensus *c, raft_node from, const struct wire_verdict *verdict);
 void digest_tick(struct consensus *c);
 /* Whether this node must not lead: it is quarantined, or knows that it will be and could not hand
  * over. */

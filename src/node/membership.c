@@ -59,6 +59,17 @@ bool member_is_alive(const struct consensus *c, raft_node node)
            c->now_us - peer_find((struct consensus *)c, node)->heard_us < 2 * election_us(c);
 }
 
+/* Only the reply to a heartbeat of ours shows it: a node that is to heal sends none, whichever
+ * leader has let it, and nor does an older copy, whoever has found it out. Both send digests. */
+static bool member_stays(const struct consensus *c, raft_node node)
+{
+    if (node == c->identity.node_id)
+        return true;
+    const struct peer *p = peer_find((struct consensus *)c, node);
+    return member_is_alive(c, node) && c->now_us >= p->heals_until_us &&
+           p->applied_us > c->leader_since_us && c->now_us - p->applied_us < 2 * election_us(c);
+}
+
 /* As a voter it could make the majority late, and so slow all writers (pace.h). One that is always
  * slower gets its seat in the end, and any at once while a voter is missing. */
 static bool should_apply_first(const struct consensus *c, const struct peer *p)
@@ -84,8 +95,17 @@ bool config_can_decide(const struct consensus *c, const struct raft_config *conf
 {
     uint32_t alive = 0;
     for (uint32_t i = 0; i < config->incoming.count; i++)
-        alive += member_is_alive(c, config->incoming.node[i]);
+        alive += member_stays(c, config->incoming.node[i]);
     return alive > config->incoming.count / 2;
+}
+
+bool majority_stays_without(const struct consensus *c, raft_node node)
+{
+    const struct raft_set *voters = &c->config.incoming;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < voters->count; i++)
+        count += voters->node[i] != node && member_stays(c, voters->node[i]);
+    return count > voters->count / 2;
 }
 
 bool member_is_empty(const struct consensus *c, raft_node node)
@@ -166,16 +186,26 @@ enum status membership_propose(struct consensus *c, const struct members *target
     return status;
 }
 
+/* A new leader, or one with a new member, has yet to hear the reply to a heartbeat. */
+static void refuse_unless_it_passes(struct consensus *c, struct change *change, const char *why)
+{
+    if (change->doubt_us == 0)
+        change->doubt_us = c->now_us;
+    if (c->now_us - change->doubt_us >= election_us(c) / 2)
+        change_end(c, change, false, "%s", why);
+}
+
 /* Goes on to step once the core has taken the change; if it is busy it is asked again later. */
 static void propose(struct consensus *c, struct change *change, const struct members *target,
                     enum change_step step)
 {
     if (!config_can_decide(c, &target->config)) {
-        change_end(c, change, false, "most of the voters that there would be do not answer, and "
-                   "without them nothing could be decided: bring them back first, or remove those "
-                   "that are gone");
+        refuse_unless_it_passes(c, change, "most of the voters that there would be do not answer, "
+                                "and without them nothing could be decided: bring them back first, "
+                                "or remove those that are gone");
         return;
     }
+    change->doubt_us = 0;
     switch (membership_propose(c, target, &change->index)) {
     case STATUS_OK:
         change->deadline_us = c->now_us + CHANGE_COMMIT_US;

@@ -216,7 +216,8 @@ static void show_taken(struct consensus *c, raft_node from, const struct wire_fr
 void peers_send_frame(struct consensus *c, raft_node to, enum peer_channel channel,
                       const struct bytes *parts, size_t part_count)
 {
-    if (c->lives.is_outlived && !lives_lets_through(bytes_data(parts[0])[1]))
+    const bool keeps_no_promise = c->lives.is_outlived || c->digests.heal_begun;
+    if (keeps_no_promise && !lives_lets_through(bytes_data(parts[0])[1]))
         return;
     c->messages_sent++;
     struct peer *p = channel == CHANNEL_DATA ? peer_find(c, to) : NULL;
@@ -541,7 +542,7 @@ static void receive_frame(struct consensus *c, raft_node from, struct bytes byte
     case WIRE_SNAPSHOT_CHUNK: snapshot_receive_chunk(c, from, &f->chunk); return;
     case WIRE_SNAPSHOT_ACK: snapshot_send_ack(c, from, &f->ack); return;
     case WIRE_DIGEST: digest_receive(c, from, &f->digest); return;
-    case WIRE_VERDICT: digest_verdict(c, &f->verdict); return;
+    case WIRE_VERDICT: digest_verdict(c, from, &f->verdict); return;
     case WIRE_REMOVED: caretaker_removed(c, &f->removed); return;
     case WIRE_RELAY: relay_receive(c, from, &f->relay); return;
     case WIRE_COMMIT_WANTED: want_commit(c, from); return;

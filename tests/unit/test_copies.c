@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "base/mailbox.h"
 #include "consensus_net.h"
 #include "node/consensus_internal.h"
 
@@ -189,6 +190,32 @@ static void starts_of_a_peer_do_not_pile_up_behind_a_disk_that_hangs(void **stat
     net_free(n);
 }
 
+/* Only the leader of that time knows what it has lost. The next one hears its digests, and nothing
+ * else. */
+static void an_older_copy_is_not_counted_on_by_a_leader_that_does_not_know_it(void **state)
+{
+    (void)state;
+    struct net *n = net_new(6);
+    char text[ADMIN_TEXT_MAX];
+    const struct consensus_mail digest = {.kind = MAIL_DIGEST, .index = 1, .id = 5};
+    net_form(n, 3);
+    struct kv_mem_disk *copy = kv_mem_disk_copy(net_disk(n, 2), 7);
+    work(n);
+    net_crash(n, 2, KV_MEM_KILL);
+    net_set_disk(n, 2, copy);
+    net_start(n, 2, false);
+    assert_true(mailbox_send(net_inbox(n, 2), &digest));
+    net_run(n, 2 * SECOND);
+    assert_true(is_quarantined(n, 2));
+    assert_true(net_admin(n, 0, &(struct admin){.op = ADMIN_TRANSFER, .node = 2}, text));
+    for (int i = 0; i < 10; i++) {
+        net_run(n, SECOND / 10);
+        assert_false(net_admin(n, 1, &(struct admin){.op = ADMIN_REMOVE, .node = 1}, text));
+        assert_int_equal(net_consensus(n, 1)->config.incoming.count, 3);
+    }
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +225,7 @@ int main(void)
         cmocka_unit_test(an_older_copy_does_not_count_as_alive),
         cmocka_unit_test(a_node_that_restarts_is_itself),
         cmocka_unit_test(starts_of_a_peer_do_not_pile_up_behind_a_disk_that_hangs),
+        cmocka_unit_test(an_older_copy_is_not_counted_on_by_a_leader_that_does_not_know_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -566,6 +566,42 @@ static void a_voter_without_a_state_is_not_taken_to_have_one(void **state)
     net_free(n);
 }
 
+static bool slot_is_to_heal(struct net *n, void *slot)
+{
+    return net_is_to_heal(n, *(const int *)slot);
+}
+
+/* It answers until its process has ended. */
+static void a_voter_that_may_heal_is_not_counted_on(void **state)
+{
+    (void)state;
+    struct net *n = net_new(51);
+    net_set_auto_heal(n);
+    net_form(n, 3);
+    digests(n, 4096, (const uint64_t[]){5, 5, 7});
+    assert_true(net_is_to_heal(n, 2));
+    must_not(n, 0, &(struct admin){.op = ADMIN_REMOVE, .node = 2}, "do not answer");
+    must(n, 0, &(struct admin){.op = ADMIN_TRANSFER, .node = 2});
+    must_not(n, 1, &(struct admin){.op = ADMIN_REMOVE, .node = 1}, "do not answer");
+    net_free(n);
+}
+
+/* Two of four are no majority. */
+static void the_next_leader_lets_no_second_voter_heal(void **state)
+{
+    (void)state;
+    struct net *n = net_new(52);
+    int first = 2, second = 3;
+    net_set_auto_heal(n);
+    net_form(n, 4);
+    net_consensus(n, first)->digests.is_quarantined = true;
+    assert_true(net_run_until(n, 3 * SECOND, slot_is_to_heal, &first));
+    net_consensus(n, second)->digests.is_quarantined = true;
+    must(n, 0, &(struct admin){.op = ADMIN_TRANSFER, .node = 2});
+    assert_false(net_run_until(n, 3 * SECOND, slot_is_to_heal, &second));
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -591,6 +627,8 @@ int main(void)
         cmocka_unit_test(spares_that_report_first_raise_no_alarm),
         cmocka_unit_test(a_forwarded_request_whose_answer_is_lost_gets_it_again),
         cmocka_unit_test(a_voter_without_a_state_is_not_taken_to_have_one),
+        cmocka_unit_test(a_voter_that_may_heal_is_not_counted_on),
+        cmocka_unit_test(the_next_leader_lets_no_second_voter_heal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
