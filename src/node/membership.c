@@ -99,6 +99,18 @@ bool config_can_decide(const struct consensus *c, const struct raft_config *conf
     return alive > config->incoming.count / 2;
 }
 
+/* One that could lead is not enough: a voter that cannot may have the longer log, and then gives
+ * it no vote. */
+static bool config_can_elect(struct consensus *c, const struct raft_config *config)
+{
+    const struct raft_set *voters = &config->incoming;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < voters->count; i++)
+        count += member_stays(c, voters->node[i]) &&
+                 !pace_cannot_lead(c, peer_find(c, voters->node[i]));
+    return count > voters->count / 2;
+}
+
 bool majority_stays_without(const struct consensus *c, raft_node node)
 {
     const struct raft_set *voters = &c->config.incoming;
@@ -203,6 +215,13 @@ static void propose(struct consensus *c, struct change *change, const struct mem
         refuse_unless_it_passes(c, change, "most of the voters that there would be do not answer, "
                                 "and without them nothing could be decided: bring them back first, "
                                 "or remove those that are gone");
+        return;
+    }
+    if (!node_set_has(&target->config.incoming, c->identity.node_id) &&
+        !config_can_elect(c, &target->config)) {
+        refuse_unless_it_passes(c, change, "the leader would leave, and too many of the other "
+                                "voters cannot lead: they are quarantined, or wait for a snapshot; "
+                                "see RAFT DOCTOR");
         return;
     }
     change->doubt_us = 0;

@@ -87,6 +87,12 @@ bool pace_may_be_late(const struct consensus *c, const struct peer *p)
     return p->build.level >= TELLING_LEVEL && pace_told_by(c, p) < c->pace.marks[0];
 }
 
+bool pace_cannot_lead(const struct consensus *c, const struct peer *p)
+{
+    return p != NULL && p->build.level >= TELLING_LEVEL && p->applied_us > c->leader_since_us &&
+           p->applied == 0;
+}
+
 static void note_late_peers(struct consensus *c)
 {
     for (size_t i = 0; i < PEERS_MAX; i++) {

@@ -44,5 +44,7 @@ void pace_heard(struct consensus *c, struct raft_message *m);
 raft_index pace_told_by(const struct consensus *c, const struct peer *p);
 /* It is late, or has not told yet. */
 bool pace_may_be_late(const struct consensus *c, const struct peer *p);
+/* It has told this leader of no state that it serves: it is quarantined, or waits for one. */
+bool pace_cannot_lead(const struct consensus *c, const struct peer *p);
 
 #endif

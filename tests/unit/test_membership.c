@@ -602,6 +602,25 @@ static void the_next_leader_lets_no_second_voter_heal(void **state)
     net_free(n);
 }
 
+static void the_leader_does_not_leave_the_cluster_to_voters_that_cannot_lead(void **state)
+{
+    (void)state;
+    const struct admin leave = {.op = ADMIN_REMOVE, .node = 1};
+    struct net *n = net_new(53);
+    net_form(n, 2);
+    lose_state(n, 1);
+    must_not(n, 0, &leave, "cannot lead");
+    net_free(n);
+
+    n = net_new(54);
+    net_form(n, 3);
+    digests(n, 4096, (const uint64_t[]){5, 5, 7});
+    must_not(n, 0, &leave, "cannot lead");
+    must(n, 0, &(struct admin){.op = ADMIN_REMOVE, .node = 2});
+    must_not(n, 0, &leave, "cannot lead");
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -629,6 +648,7 @@ int main(void)
         cmocka_unit_test(a_voter_without_a_state_is_not_taken_to_have_one),
         cmocka_unit_test(a_voter_that_may_heal_is_not_counted_on),
         cmocka_unit_test(the_next_leader_lets_no_second_voter_heal),
+        cmocka_unit_test(the_leader_does_not_leave_the_cluster_to_voters_that_cannot_lead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
