@@ -29,6 +29,8 @@ static bool promote_learner(struct consensus *c)
         struct members target = membership_now(c);
         node_set_remove(&target.config.learners, node);
         node_set_add(&target.config.incoming, node);
+        if (!config_can_decide(c, &target.config))
+            continue;
         raft_index index;
         if (membership_propose(c, &target, &index) != STATUS_OK)
             return false;

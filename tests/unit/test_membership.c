@@ -621,6 +621,33 @@ static void the_leader_does_not_leave_the_cluster_to_voters_that_cannot_lead(voi
     net_free(n);
 }
 
+/* It waits for its seat until it has applied more, or a voter is missing. Both fall silent. */
+static void a_silent_learner_is_not_promoted_at_the_cost_of_the_majority(void **state)
+{
+    (void)state;
+    struct net *n = net_new(55);
+    net_form(n, 3);
+    net_start(n, 3, false);
+    net_lag(n, 3, true);
+    net_run(n, SECOND);
+    struct admin *add = xcalloc(1, sizeof(*add));
+    *add = (struct admin){.op = ADMIN_ADD, AT(3)};
+    const struct consensus_mail mail = {.kind = MAIL_ADMIN, .admin = add};
+    assert_true(mailbox_send(net_inbox(n, 0), &mail));
+    net_run(n, SECOND);
+    assert_false(member_of(n, 0, 4).voter);
+    for (int slot = 2; slot <= 3; slot++)
+        for (int other = 0; other < 2; other++) {
+            net_cut(n, slot, other, true);
+            net_cut(n, other, slot, true);
+        }
+    net_run(n, 3 * SECOND);
+    assert_int_equal(net_leader(n), 0);
+    assert_false(member_of(n, 0, 4).voter);
+    net_free(n);
+    free(add);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -649,6 +676,7 @@ int main(void)
         cmocka_unit_test(a_voter_that_may_heal_is_not_counted_on),
         cmocka_unit_test(the_next_leader_lets_no_second_voter_heal),
         cmocka_unit_test(the_leader_does_not_leave_the_cluster_to_voters_that_cannot_lead),
+        cmocka_unit_test(a_silent_learner_is_not_promoted_at_the_cost_of_the_majority),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
