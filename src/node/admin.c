@@ -288,13 +288,19 @@ raft_node best_successor(struct consensus *c)
     struct raft_status status;
     raft_status(c->raft, &status);
     const struct raft_peer_status *best = NULL;
+    bool best_can_lead = false;
     for (size_t i = 0; i < status.peer_count; i++) {
         const struct raft_peer_status *p = &status.peers[i];
         if (!node_set_has(&c->config.incoming, p->node) || p->silent_ticks >= c->o.election_ticks)
             continue;
-        if (best == NULL || p->match_index > best->match_index ||
-            (p->match_index == best->match_index && !space_suits_leader(c, best->node)))
+        const bool can_lead = !pace_cannot_lead(c, peer_find(c, p->node));
+        if (best_can_lead && !can_lead)
+            continue;
+        if (best == NULL || can_lead != best_can_lead || p->match_index > best->match_index ||
+            (p->match_index == best->match_index && !space_suits_leader(c, best->node))) {
             best = p;
+            best_can_lead = can_lead;
+        }
     }
     return best == NULL ? 0 : best->node;
 }

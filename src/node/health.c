@@ -68,7 +68,7 @@ static raft_node better_disk(struct consensus *c)
     for (size_t i = 0; i < status.peer_count; i++) {
         const struct raft_peer_status *p = &status.peers[i];
         if (!node_set_has(&c->config.incoming, p->node) || p->match_index <= best_index ||
-            !space_suits_leader(c, p->node))
+            !space_suits_leader(c, p->node) || pace_cannot_lead(c, peer_find(c, p->node)))
             continue;
         best_index = p->match_index;
         best = p->node;
@@ -180,7 +180,7 @@ static raft_node best_clock(struct consensus *c, int64_t median_ms)
     int64_t best_off_ms = INT64_MAX;
     for (size_t i = 0; i < PEERS_MAX; i++) {
         const struct peer *p = &c->peers[i];
-        if (!clock_is_known(c, p) || !space_suits_leader(c, p->node))
+        if (!clock_is_known(c, p) || !space_suits_leader(c, p->node) || pace_cannot_lead(c, p))
             continue;
         const int64_t off_ms = llabs(p->wall_from_boot_ms - median_ms);
         if (off_ms < best_off_ms) {

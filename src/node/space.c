@@ -212,7 +212,8 @@ static raft_node roomier(struct consensus *c)
         const struct raft_peer_status *r = &status.peers[i];
         const struct peer *p = peer_find(c, r->node);
         if (p == NULL || p->space != SPACE_PLENTY || r->silent_ticks >= c->o.election_ticks ||
-            !node_set_has(&c->config.incoming, r->node) || r->match_index < best_index)
+            !node_set_has(&c->config.incoming, r->node) || r->match_index < best_index ||
+            pace_cannot_lead(c, p))
             continue;
         best = r->node;
         best_index = r->match_index;

@@ -648,6 +648,27 @@ static void a_silent_learner_is_not_promoted_at_the_cost_of_the_majority(void **
     free(add);
 }
 
+static void the_lead_is_not_offered_to_a_quarantined_voter(void **state)
+{
+    (void)state;
+    enum { FULL_DISK, WRONG_CLOCK, ASKED, REASONS };
+    for (int i = 0; i < 2 * REASONS; i++) {
+        const int wrong = 1 + i % 2, reason = i / 2;
+        struct net *n = net_new(56);
+        net_form(n, 3);
+        digests(n, 4096, (const uint64_t[]){5, wrong == 1 ? 7 : 5, wrong == 2 ? 7 : 5});
+        if (reason == FULL_DISK)
+            kv_mem_disk_set_space(net_disk(n, 0), 0);
+        else if (reason == WRONG_CLOCK)
+            net_skew(n, 0, 60000);
+        else
+            must(n, 0, &(struct admin){.op = ADMIN_TRANSFER});
+        net_run(n, 12 * SECOND);
+        assert_int_equal(net_leader(n), 3 - wrong);
+        net_free(n);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -677,6 +698,7 @@ int main(void)
         cmocka_unit_test(the_next_leader_lets_no_second_voter_heal),
         cmocka_unit_test(the_leader_does_not_leave_the_cluster_to_voters_that_cannot_lead),
         cmocka_unit_test(a_silent_learner_is_not_promoted_at_the_cost_of_the_majority),
+        cmocka_unit_test(the_lead_is_not_offered_to_a_quarantined_voter),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
