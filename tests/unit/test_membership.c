@@ -669,6 +669,23 @@ static void the_lead_is_not_offered_to_a_quarantined_voter(void **state)
     }
 }
 
+/* The leader and the quarantined voter are the majority that takes writes. */
+static void no_voter_heals_while_another_has_no_room(void **state)
+{
+    (void)state;
+    struct net *n = net_new(57);
+    net_set_auto_heal(n);
+    net_form(n, 3);
+    kv_mem_disk_set_space(net_disk(n, 1), NET_DISK_RESERVE / 4);
+    net_run(n, SECOND);
+    digests(n, 4096, (const uint64_t[]){5, 5, 7});
+    assert_false(net_is_to_heal(n, 2));
+    kv_mem_disk_set_space(net_disk(n, 1), 10 * NET_DISK_RESERVE);
+    net_run(n, 3 * SECOND);
+    assert_true(net_is_to_heal(n, 2));
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -699,6 +716,7 @@ int main(void)
         cmocka_unit_test(the_leader_does_not_leave_the_cluster_to_voters_that_cannot_lead),
         cmocka_unit_test(a_silent_learner_is_not_promoted_at_the_cost_of_the_majority),
         cmocka_unit_test(the_lead_is_not_offered_to_a_quarantined_voter),
+        cmocka_unit_test(no_voter_heals_while_another_has_no_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
