@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/log.h"
 #include "base/panic.h"
 #include "kv/disk.h"
 #include "kv/kv.h"
@@ -258,6 +259,11 @@ enum status state_store_inspect(struct state_store *store, struct kv **kv, struc
     return kv_open(store->disk, &options, kv, e);
 }
 
+static enum status remove_aside(const struct state_store *s, struct error *e)
+{
+    return disk_remove_in(s->disk, s->dir, ASIDE_NAME, e);
+}
+
 enum status state_store_install(struct state_store *store, struct error *e)
 {
     const uint64_t next = store->generation + 1;
@@ -277,9 +283,10 @@ enum status state_store_install(struct state_store *store, struct error *e)
         status = write_current(store, next, e); /* from here on it counts */
     if (status == STATUS_OK)
         status = disk_remove(store->disk, old, e); /* opening may need the room */
-    if (status == STATUS_OK)
-        status = open_generation(store, next, false, e);
-    return status;
+    if (status != STATUS_OK)
+        return status;
+    state_store_drop_aside(store);
+    return open_generation(store, next, false, e);
 }
 
 static enum status checkpoint_path(const struct state_store *s, uint64_t id,
@@ -349,7 +356,7 @@ enum status state_store_discard(const struct state_store_options *options, struc
     struct buf names = {0};
     enum status status = set_paths(&s, options, e);
     if (status == STATUS_OK)
-        status = state_store_drop_aside(&s, e);
+        status = remove_aside(&s, e);
     if (status == STATUS_OK)
         status = disk_remove(s.disk, s.current, e);
     if (status == STATUS_OK)
@@ -395,7 +402,57 @@ enum status state_store_set_aside(const struct state_store_options *options, str
     return status;
 }
 
-enum status state_store_drop_aside(const struct state_store *store, struct error *e)
+static enum status add_file_sizes(struct disk *disk, const char *dir, uint64_t *bytes,
+                                  struct error *e)
 {
-    return disk_remove_in(store->disk, store->dir, ASIDE_NAME, e);
+    char path[DISK_PATH_MAX];
+    struct buf names = {0};
+    enum status status = disk_list(disk, dir, &names, e);
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
+        uint64_t size = 0;
+        status = disk_join(path, dir, name, e);
+        if (status == STATUS_OK)
+            status = disk_size(disk, path, &size, e);
+        *bytes += size;
+    }
+    buf_clear(&names);
+    return status;
+}
+
+uint64_t state_store_aside_bytes(const struct state_store *store)
+{
+    char aside[DISK_PATH_MAX], path[DISK_PATH_MAX];
+    struct buf names = {0};
+    struct error e;
+    uint64_t bytes = 0;
+    enum status status = disk_join(aside, store->dir, ASIDE_NAME, &e);
+    if (status == STATUS_OK)
+        status = disk_list(store->disk, aside, &names, &e);
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
+        status = disk_join(path, aside, name, &e);
+        if (status == STATUS_OK && generation_named(name) != 0)
+            status = add_file_sizes(store->disk, path, &bytes, &e);
+    }
+    buf_clear(&names);
+    return bytes;
+}
+
+void state_store_drop_aside(const struct state_store *store)
+{
+    struct error e;
+    if (remove_aside(store, &e) != STATUS_OK)
+        log_warn("kv", "a damaged state cannot be removed", "error=\"%s\"", e.text);
+}
+
+bool state_store_is_missing(const struct state_store_options *options)
+{
+    struct state_store s = {.disk = options->disk};
+    struct buf names = {0};
+    struct error e;
+    bool is_missing = set_paths(&s, options, &e) == STATUS_OK &&
+                      disk_list(s.disk, s.dir, &names, &e) == STATUS_OK;
+    for (const char *name = NULL; is_missing && disk_next_name(&names, &name);)
+        is_missing = generation_named(name) == 0;
+    buf_clear(&names);
+    return is_missing;
 }

@@ -6,7 +6,7 @@
  *   dir/state/3/             the generation in use
  *   dir/state/incoming/      a snapshot on its way in, not yet believed
  *   dir/state/checkpoint-7/  hard links, while a snapshot is sent
- *   dir/state/damaged-generations/  CURRENT and what it named, until a peer offers a snapshot
+ *   dir/state/damaged-generations/  CURRENT and what it named, until a snapshot is installed
  *
  * CURRENT always points at a whole generation, or there is none and the state is empty. Other
  * generations, incoming and checkpoints are swept away by state_store_open(). Files of other names
@@ -65,9 +65,9 @@ const char *state_store_incoming(const struct state_store *store);
 enum status state_store_inspect(struct state_store *store, struct kv **kv,
                                 struct error *e) MUST_CHECK;
 
-/* incoming becomes the current generation, atomically; the old one goes, its checkpoints stay. No
- * iterator on the old struct kv may be left. On an error the store has no kv any more: close and
- * open it. */
+/* incoming becomes the current generation, atomically; the old one goes, and what was set aside;
+ * checkpoints stay. No iterator on the old struct kv may be left. On an error the store has no kv
+ * any more: close and open it. */
 enum status state_store_install(struct state_store *store, struct error *e) MUST_CHECK;
 
 /* A frozen copy of the present state under dir/state/checkpoint-<id>, and its path. Replaces one
@@ -96,6 +96,12 @@ enum status state_store_discard(const struct state_store_options *options,
  * with STATE_ANY. */
 enum status state_store_set_aside(const struct state_store_options *options,
                                   struct error *e) MUST_CHECK;
-enum status state_store_drop_aside(const struct state_store *store, struct error *e) MUST_CHECK;
+/* Of what was set aside, as far as it can be read. */
+uint64_t state_store_aside_bytes(const struct state_store *store);
+/* A failure is only logged. */
+void state_store_drop_aside(const struct state_store *store);
+
+/* After state_store_open() has failed: whether there is no generation at all. */
+bool state_store_is_missing(const struct state_store_options *options);
 
 #endif

@@ -34,22 +34,36 @@ void snapshot_place(const struct consensus *c, struct snapshot_place *place)
 
 /* --- in the worker ---------------------------------------------------------------------------- */
 
+/* A damaged state that was set aside may be the last one, should this snapshot fail: it goes now
+ * only if that makes the room. */
+static enum status find_room(struct snapshot_receive *r, const char *incoming)
+{
+    const uint64_t needed = r->files.bytes + r->reserve;
+    uint64_t free_bytes = 0;
+    enum status status = disk_space(r->place.disk, incoming, &free_bytes, &r->error);
+    if (status != STATUS_OK || free_bytes >= needed)
+        return status;
+    if (state_store_aside_bytes(r->place.store) >= needed - free_bytes) {
+        log_warn("consensus", "the damaged state is removed to make room for a snapshot",
+                 "free=%" PRIu64 " needed=%" PRIu64, free_bytes, needed);
+        state_store_drop_aside(r->place.store);
+        status = disk_space(r->place.disk, incoming, &free_bytes, &r->error);
+    }
+    if (status != STATUS_OK || free_bytes >= needed)
+        return status;
+    return fail(&r->error, STATUS_NO_SPACE, "it has %" PRIu64 " bytes, and %" PRIu64 " are free, of"
+                " which disk-reserve is not for it: make room", r->files.bytes, free_bytes);
+}
+
 static void prepare_work(struct job *job)
 {
     struct snapshot_receive *r = container_of(job, struct snapshot_receive, job);
     const char *incoming = state_store_incoming(r->place.store);
-    r->status = state_store_drop_aside(r->place.store, &r->error); /* the sender has a state */
-    if (r->status == STATUS_OK)
-        r->status = disk_remove(r->place.disk, incoming, &r->error);
+    r->status = disk_remove(r->place.disk, incoming, &r->error);
     if (r->status == STATUS_OK)
         r->status = disk_make_dir(r->place.disk, incoming, &r->error);
-    uint64_t free_bytes = 0;
     if (r->status == STATUS_OK)
-        r->status = disk_space(r->place.disk, incoming, &free_bytes, &r->error);
-    if (r->status == STATUS_OK && free_bytes < r->files.bytes + r->reserve)
-        r->status = fail(&r->error, STATUS_NO_SPACE, "it has %" PRIu64 " bytes, and %" PRIu64
-                         " are free, of which disk-reserve is not for it: make room",
-                         r->files.bytes, free_bytes);
+        r->status = find_room(r, incoming);
 }
 
 /* What came of one that is not installed must not fill the disk. */

@@ -171,8 +171,8 @@ static enum state_expected expected_state(const struct log_recovered *recovered)
 }
 
 /* A damaged state goes, the log stays (§6.4): replayed from its beginning, or else a snapshot of
- * another member makes the state anew. Whether one has a state is not known here: until one offers
- * it, ours is only set aside. */
+ * another member makes the state anew. Whether one has a state is not known here: until one has
+ * sent it, ours is only set aside. */
 static enum status open_state(struct directory *d, const struct state_store_options *state,
                               bool has_other_voters, struct error *e)
 {
@@ -188,8 +188,9 @@ static enum status open_state(struct directory *d, const struct state_store_opti
                     " avow-check, or restore a backup",
                     cause.text);
     log_error("server",
-              "the state is damaged and dropped, log and votes are sound: it is made"
-              " anew",
+              state_store_is_missing(state)
+                  ? "the state is missing, log and votes are sound: it is made anew"
+                  : "the state is damaged and dropped, log and votes are sound: it is made anew",
               "error=\"%s\"", cause.text);
     status = state->expected == STATE_ANY ? state_store_discard(state, e)
                                           : state_store_set_aside(state, e);
@@ -204,13 +205,6 @@ void directory_keep_hash_key(const struct directory *d, const struct log_identit
     if (state_hash_key_write(disk_real(), d->config->dir, identity->hash_key, &e) != STATUS_OK)
         log_warn("server", "the state has no copy of its hash key until the next start",
                  "error=\"%s\"", e.text);
-}
-
-void directory_drop_aside(const struct directory *d)
-{
-    struct error e;
-    if (state_store_drop_aside(d->state, &e) != STATUS_OK)
-        log_warn("server", "a damaged state stays until the next start", "error=\"%s\"", e.text);
 }
 
 /* In the state of another cluster every key would seem absent. Where the copy of the hash key is

@@ -32,8 +32,6 @@ size_t directory_block_cache_bytes(const struct directory *d);
 
 /* Puts a copy beside the state, for the day that the log is lost. A failure is only logged. */
 void directory_keep_hash_key(const struct directory *d, const struct log_identity *identity);
-/* Removes the damaged state that was set aside, if there is one. A failure is only logged. */
-void directory_drop_aside(const struct directory *d);
 
 /* For the next start, durably; they panic if the disk fails. */
 void directory_quarantine(const struct directory *d, const char *why);

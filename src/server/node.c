@@ -303,9 +303,9 @@ static enum status open_consensus(struct node *n, const struct log_recovered *re
         options.applied_term = applied.term;
         options.applied_clock_ms = applied.clock_ms;
         options.applied_config = machine_config(shard_machine(n->shard));
-        /* A state can come back without an offer: by hand, or under an older version. */
+        /* A state can come back without a snapshot, by hand; or a crash ended its install. */
         if (recovered->base_index > 0 && applied.index >= recovered->base_index)
-            directory_drop_aside(&n->dir);
+            state_store_drop_aside(n->dir.state);
     }
     const enum status status = consensus_open(&options, &n->consensus, e);
     if (status == STATUS_OK)

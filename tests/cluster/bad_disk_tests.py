@@ -350,6 +350,8 @@ def a_state_that_is_gone_is_made_anew():
         victim.disk.set(FAIL, WRITE, "state/incoming")
         victim.start()
         wait_for("it does not say so", lambda: b"state of this node is gone" in victim.call("RAFT", "DOCTOR"), 10)
+        wait_for("its log does not say so", lambda: log_says(victim, "the state is missing"), 10)
+        assert not log_says(victim, "the state is damaged")
         try:
             raise AssertionError("a node without a state answered %r" % victim.call("GET", "formed"))
         except ReplyError as e:
@@ -449,11 +451,15 @@ def a_bad_block_fails_the_save_of_the_only_voter_that_has_a_state() -> None:
     with_bad_disks(scenario, options=("--log-keep", "1mb"))
 
 
-def a_damaged_state_stays_until_another_voter_offers_one() -> None:
+def mark_damaged(node: Node) -> None:
+    with open(node.home + "/state/1/DAMAGED", "w") as f:
+        f.write("block checksum mismatch")
+
+
+def a_damaged_state_stays_until_another_is_installed() -> None:
     """The other voter has lost its own. The damage is a wrong reading that does not come again."""
     def start_damaged(node: Node) -> None:
-        with open(node.home + "/state/1/DAMAGED", "w") as f:
-            f.write("block checksum mismatch")
+        mark_damaged(node)
         node.start()
         node.info("raft")  # it listens before it opens its state
 
@@ -477,11 +483,55 @@ def a_damaged_state_stays_until_another_voter_offers_one() -> None:
         cluster.wait_ready(other)
         assert not os.path.exists(aside), "it would be kept instead of the next damaged state"
         last.kill()
+        last.disk.set(FLIP, WRITE, "state/incoming")
         start_damaged(last)
+        wait_for("a bad snapshot is taken", lambda: log_says(last, "a snapshot cannot be taken"), 30)
+        assert files_of(last, "state/damaged-generations/1", ".sst"), "it went for a snapshot that is of no use"
+        last.disk.heal()
         cluster.wait_ready(last)
         assert last.call("GET", "formed") == b"1"
         assert not os.path.exists(aside)
     with_bad_disks(scenario, options=("--log-keep", "1mb"))
+
+
+@needs_mounts
+def a_damaged_state_gives_way_only_if_the_snapshot_fits_then() -> None:
+    reserve_mib, state_mib = 32, 12
+    cluster = Cluster(3, namespaces=False, steady_disk=True, options=("--log-keep", "1mb", "--disk-reserve", "%dmb" % reserve_mib))
+    victim = cluster.nodes[2]
+    state = victim.home + "/state"
+    os.mkdir(state)
+    with SmallDisk(state, 256) as disk, cluster:
+        cluster.form()
+        for i in range(state_mib):
+            victim.call("SET", "noise:%d" % i, os.urandom(1 << 20))
+        victim.call("SAVE")
+        wait_for("the log was not cut", lambda: int(victim.info("raft")["raft_log_first_index"]) > 1, 20)
+        victim.kill()
+        mark_damaged(victim)
+        tables = [os.path.basename(path) for path in files_of(victim, "state/1", ".sst")]
+
+        def leave(mib: int) -> None:
+            with open(state + "/ballast", "ab") as f:
+                f.truncate(0)
+                os.posix_fallocate(f.fileno(), 0, disk.free() - (mib << 20))
+
+        def is_kept() -> bool:
+            return all(os.path.exists(state + "/damaged-generations/1/" + name) for name in tables)
+
+        leave(0)
+        victim.start(wait=False)
+        assert victim.process.wait(30) != 0 and is_kept()
+        assert "the disk is full" in victim.log_tail(), victim.log_tail()
+        leave(reserve_mib - state_mib // 2)
+        victim.start()
+        wait_for("it was not refused", lambda: log_says(victim, "a snapshot cannot be taken"), 30)
+        assert is_kept()
+        victim.kill()
+        leave(reserve_mib + state_mib // 2)
+        victim.start()
+        wait_for("no snapshot came", lambda: log_says(victim, "a snapshot was installed"), 30)
+        assert not os.path.exists(state + "/damaged-generations")
 
 
 def unreadable_rows_end_the_node_and_it_goes_on_when_they_can_be_read():
@@ -666,5 +716,5 @@ TESTS = [
     a_leader_with_a_bad_block_that_nobody_reads_hands_over, a_leader_that_cannot_read_its_checkpoints_hands_over,
     a_node_whose_sync_hangs_outlasts_restarts_of_another,
     a_leader_keeps_a_damaged_state_that_no_other_voter_has, a_bad_block_fails_the_save_of_the_only_voter_that_has_a_state,
-    a_damaged_state_stays_until_another_voter_offers_one,
+    a_damaged_state_stays_until_another_is_installed, a_damaged_state_gives_way_only_if_the_snapshot_fits_then,
 ]
