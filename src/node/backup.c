@@ -331,12 +331,10 @@ static void copy_turn(struct consensus *c)
     const uint64_t us = MIN(c->now_us - b->budget_us, 1000000);
     b->budget = MIN(b->budget + us * c->o.backup_rate / 1000000, 4 * BACKUP_CHUNK);
     b->budget_us = c->now_us;
-    if (b->file == b->files.count) {
+    if (b->file == b->files.count)
         submit(c, BACKUP_COMMIT, commit_work);
-    } else if (b->budget >= BACKUP_CHUNK) {
-        b->budget -= BACKUP_CHUNK;
+    else if (b->budget >= BACKUP_CHUNK)
         submit(c, BACKUP_COPY, copy_work);
-    }
 }
 
 /* The state is to hold what is committed now. */
@@ -357,6 +355,8 @@ static void job_results(struct consensus *c)
         give_up(c, b->called_off);
     else if (b->step == BACKUP_COMMIT)
         made(c);
+    else if (b->step == BACKUP_COPY)
+        b->budget -= b->writer.chunk.size; /* what the step has read */
     else if (b->step == BACKUP_CHECKPOINT)
         begin_log(c);
     else if (b->step == BACKUP_OPEN)

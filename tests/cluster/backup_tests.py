@@ -375,6 +375,18 @@ def a_backup_without_a_leader_says_what_it_may_lack():
         assert re.fullmatch(rb"OK( \w+=\d+)+ \(.*writes may be missing\)", node.call("RAFT", "BACKUP", series, timeout=120))
 
 
+def the_rate_counts_bytes_and_not_files() -> None:
+    """A step may copy a second's worth. However slow the machine, some two small files follow each other sooner."""
+    with Cluster(1, namespaces=False, options=["--backup-rate", "1mb"]) as cluster:
+        cluster.form()
+        node, series = cluster.nodes[0], cluster.directory + "/series"
+        node.call("SET", "noise", os.urandom(3 << 19))
+        made = backup(node, series)
+        written = sorted(entry.stat().st_mtime for entry in os.scandir(series + "/000001/state"))
+        assert min(later - earlier for earlier, later in zip(written, written[1:])) < 0.5, written
+        assert made["ms"] >= 1500, made
+
+
 def a_snapshot_calls_a_backup_off():
     with Cluster(namespaces=False, options=["--flush-interval", "1", "--log-keep", "1mb", "--backup-rate", "1mb"]) as cluster:
         cluster.form()
@@ -604,4 +616,5 @@ TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_bac
          an_archive_that_cannot_be_written_is_told, a_time_at_which_the_archive_failed_is_restored,
          a_disk_for_backups_that_hangs_holds_up_nothing_else, a_backup_that_hangs_does_not_keep_a_snapshot_out,
          a_mistake_is_found_anywhere_in_a_transaction, a_backup_without_a_leader_says_what_it_may_lack,
-         an_archive_is_not_continued_by_a_directory_that_was_put_back]
+         an_archive_is_not_continued_by_a_directory_that_was_put_back,
+         the_rate_counts_bytes_and_not_files]
