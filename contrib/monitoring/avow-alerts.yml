@@ -147,7 +147,8 @@ groups:
         annotations:
           summary: "New certificate files of {{ $labels.instance }} cannot be used"
           description: Those before are still in use. RAFT DOCTOR there tells what is wrong.
-  # A node counts backups since its start; Prometheus remembers the earlier ones. Weeks of samples are read, so seldom.
+  # A node knows the time of its last backup; of older versions there is only the count since the start.
+  # Prometheus remembers those of nodes that are gone. Weeks of samples are read, so seldom.
   # Once it fires it holds itself: else it would end when Prometheus drops the last sample of a backup.
   - name: avow-backups
     interval: 2m
@@ -155,8 +156,10 @@ groups:
       - alert: AvowBackupIsOld
         expr: >
           (max by (job) (max_over_time(avow_backups_total{job="avow"}[30d] offset 2d)) > 0
+            or max by (job) (max_over_time(avow_last_backup_time_seconds{job="avow"}[2d])) > 0
             or max by (job) (max_over_time(ALERTS{job="avow",alertname="AvowBackupIsOld"}[1d])))
           unless sum by (job) (increase(avow_backups_total{job="avow"}[2d])) > 0
+          unless time() - max by (job) (max_over_time(avow_last_backup_time_seconds{job="avow"}[2d])) < 172800
         labels: {severity: warning}
         annotations:
           summary: The newest backup is older than two days

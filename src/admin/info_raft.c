@@ -107,6 +107,7 @@ static void raft_fields(struct server *s, struct buf *to)
     number(to, "raft_snapshots_installed", status->snapshots_installed);
     number(to, "raft_backups", status->backups);
     number(to, "raft_backup_last_index", status->backup_index);
+    number(to, "raft_backup_last_time", status->backup_time_s);
     number(to, "raft_backup_ms", status->backup_age_ms);
     number(to, "raft_scrubs", status->scrubs);
     number(to, "raft_scrub_in_progress", status->is_scrubbing);

@@ -412,6 +412,8 @@ static void metrics_backups(struct server *s, struct buf *to)
     const struct consensus_status *status = &s->consensus;
     counter(to, "avow_backups_total", status->backups, "Backups by this node since its start.");
     gauge(to, "avow_backup_last_index", status->backup_index, "Where the last of them ends.");
+    gauge(to, "avow_last_backup_time_seconds", status->backup_time_s,
+          "When this node's last began, also before its start, since 1970; 0: none.");
     gauge_seconds(to, "avow_backup_age_seconds", (double)status->backup_age_ms / 1e3,
                   "Since when one is under way; 0: none.");
     counter(to, "avow_scrubs_total", status->scrubs, "Scrubs of the state that came to a result.");

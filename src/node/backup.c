@@ -15,6 +15,7 @@
 #define BACKUP_ID_BIT ((uint64_t)1 << 63) /* its checkpoints are not those of transfers */
 #define LOG_WAIT_US (30 * 1000000ull)     /* for a slow disk to hold what is committed */
 #define FLUSH_WAIT_US UINT64_C(30000000)
+#define RECORD_NAME "last-backup" /* in the node's directory: seconds since 1970, and a newline */
 
 /* --- in the worker ---------------------------------------------------------------------------- */
 
@@ -170,6 +171,16 @@ static void drop_checkpoint(struct backup *b)
         log_warn("consensus", "a checkpoint stays until the next start", "error=\"%s\"", e.text);
 }
 
+static void record_write(const struct backup *b)
+{
+    char path[DISK_PATH_MAX], text[INT64_DIGITS + 1];
+    struct error e;
+    snprintf(text, sizeof(text), "%" PRIu64 "\n", b->writer.manifest.made_ms / 1000);
+    if (disk_join(path, b->place.dir, RECORD_NAME, &e) != STATUS_OK ||
+        disk_replace(b->place.disk, path, bytes_from_string(text), &e) != STATUS_OK)
+        log_warn("consensus", "the time of this backup is not on disk", "error=\"%s\"", e.text);
+}
+
 static void commit_work(struct job *job)
 {
     struct backup *b = of(job);
@@ -184,8 +195,10 @@ static void commit_work(struct job *job)
     }
     buf_append_bytes(&m->config, buf_bytes(&b->about.config));
     b->status = backup_commit(&b->writer, &b->error);
-    if (b->status == STATUS_OK)
-        drop_checkpoint(b);
+    if (b->status != STATUS_OK)
+        return;
+    drop_checkpoint(b);
+    record_write(b);
 }
 
 static void abort_work(struct job *job)
@@ -214,6 +227,21 @@ static void submit(struct consensus *c, enum backup_step step, void (*work)(stru
 }
 
 /* --- its beginning and its end ---------------------------------------------------------------- */
+
+/* A record that cannot be read counts as none. */
+void backup_recall(struct consensus *c)
+{
+    char path[DISK_PATH_MAX];
+    struct buf text = {0};
+    struct error e;
+    uint64_t seconds;
+    if (c->o.state != NULL && c->o.disk != NULL &&
+        disk_join(path, c->o.dir, RECORD_NAME, &e) == STATUS_OK &&
+        disk_read(c->o.disk, path, (struct disk_span){0, INT64_DIGITS}, &text, &e) == STATUS_OK &&
+        text.size > 0 && bytes_to_uint64(bytes_of(buf_data(&text), text.size - 1), &seconds))
+        c->backup.last_time_s = seconds;
+    buf_clear(&text);
+}
 
 static const char *refusal(const struct consensus *c)
 {
@@ -281,6 +309,7 @@ static void made(struct consensus *c)
     const struct backup_manifest *m = &b->writer.manifest;
     b->count++;
     b->last_index = m->last_index;
+    b->last_time_s = m->made_ms / 1000;
     snprintf(text, sizeof(text), "OK backup=%06" PRIu64 " index=%" PRIu64 " state=%" PRIu64
              " bytes=%" PRIu64 " shared=%" PRIu64 " ms=%" PRIu64 "%s", b->writer.number,
              m->last_index, m->index, b->writer.bytes, b->writer.shared_bytes,

@@ -69,10 +69,12 @@ struct backup {
     uint64_t budget, budget_us;
     uint64_t count;             /* made since the start */
     raft_index last_index;      /* of the newest */
+    uint64_t last_time_s;       /* when that began, also before the start; 0 = none */
     const char *called_off;     /* why; NULL: it was not */
     enum status status;
     struct error error;
 };
+void backup_recall(struct consensus *c); /* at the start: the time of the last one */
 void backup_admin(struct consensus *c, struct admin *admin); /* takes it, answers once */
 void backup_turn(struct consensus *c);
 /* A snapshot is to be installed: calls the backup off. true: it does not use the state. */

@@ -171,6 +171,7 @@ struct consensus_status {
     uint64_t change_age_ms;   /* of the oldest administration request under way here */
     uint64_t snapshot_age_ms; /* of the transfer under way */
     uint64_t backups, backup_index; /* made by this node since its start; where the last one ends */
+    uint64_t backup_time_s;         /* wall time of this directory's last, 0 = none */
     uint64_t backup_age_ms;         /* of the one under way */
     uint64_t scrubs, scrub_ended_s; /* since the start; wall time of the state's last, 0 = none */
     bool is_scrubbing;

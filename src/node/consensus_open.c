@@ -351,6 +351,7 @@ enum status consensus_open(const struct consensus_options *options, struct conse
     c->digests.is_quarantined = options->is_quarantined;
     space_open(c);
     scrub_open(c);
+    backup_recall(c);
 
     if (c->identity.node_id != 0) {
         know_self(c);

@@ -118,6 +118,7 @@ void consensus_fill_status(struct consensus *c, struct consensus_status *status)
         .compactions = c->compaction.count,
         .backups = c->backup.count,
         .backup_index = c->backup.last_index,
+        .backup_time_s = c->backup.last_time_s,
         .scrubs = c->scrub.count,
         .scrub_ended_s = c->scrub.last.ended_s,
         .is_scrubbing = c->scrub.step != SCRUB_IDLE,

@@ -375,6 +375,30 @@ def a_backup_without_a_leader_says_what_it_may_lack():
         assert re.fullmatch(rb"OK( \w+=\d+)+ \(.*writes may be missing\)", node.call("RAFT", "BACKUP", series, timeout=120))
 
 
+def the_time_of_the_last_backup_outlives_a_restart() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+
+        def time_after_restart() -> int:
+            node.kill()
+            node.start()
+            cluster.wait_ready(node)
+            return int(node.info("raft")["raft_backup_last_time"])
+
+        assert node.info("raft")["raft_backup_last_time"] == "0"
+        before = int(time.time())
+        backup(node, cluster.directory + "/series")
+        wait_for("it is not told", lambda: node.info("raft")["raft_backups"] == "1")
+        told = int(node.info("raft")["raft_backup_last_time"])
+        assert before <= told <= time.time()
+        assert time_after_restart() == told
+        for text in ("", "yesterday\n"):
+            with open(node.home + "/last-backup", "w") as f:
+                f.write(text)
+            assert time_after_restart() == 0
+
+
 def the_rate_counts_bytes_and_not_files() -> None:
     """A step may copy a second's worth. However slow the machine, some two small files follow each other sooner."""
     with Cluster(1, namespaces=False, options=["--backup-rate", "1mb"]) as cluster:
@@ -616,5 +640,5 @@ TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_bac
          an_archive_that_cannot_be_written_is_told, a_time_at_which_the_archive_failed_is_restored,
          a_disk_for_backups_that_hangs_holds_up_nothing_else, a_backup_that_hangs_does_not_keep_a_snapshot_out,
          a_mistake_is_found_anywhere_in_a_transaction, a_backup_without_a_leader_says_what_it_may_lack,
-         an_archive_is_not_continued_by_a_directory_that_was_put_back,
+         an_archive_is_not_continued_by_a_directory_that_was_put_back, the_time_of_the_last_backup_outlives_a_restart,
          the_rate_counts_bytes_and_not_files]

@@ -133,6 +133,7 @@ FIGURES = {
     "raft_paced_ms": "avow_raft_paced_seconds_total", "raft_snapshots_sent": "avow_raft_snapshots_sent_total",
     "raft_snapshots_installed": "avow_raft_snapshots_installed_total", "raft_backups": "avow_backups_total",
     "raft_backup_last_index": "avow_backup_last_index", "raft_backup_ms": "avow_backup_age_seconds",
+    "raft_backup_last_time": "avow_last_backup_time_seconds",
     "raft_archive": "avow_archive_enabled", "raft_archive_index": "avow_archive_index",
     "raft_archive_segments": "avow_archive_segments_total", "raft_archive_failing_ms": "avow_archive_failing_seconds",
     "raft_archive_gaps": "avow_archive_gaps_total", "raft_ready": "avow_raft_is_ready",
