@@ -7,7 +7,9 @@
  *
  * A line that does not fit into `filling` is dropped and counted. `write_mutex` is held around swap
  * and write, so that lines keep their order when log_drain() takes the writer's place. Both are
- * taken in the order write_mutex, mutex. */
+ * taken in the order write_mutex, mutex.
+ *
+ * syslog(3) waits for its daemon, so it has such a queue and a thread of its own. */
 
 #define _GNU_SOURCE /* pthread_timedjoin_np */
 #include <errno.h>
@@ -36,6 +38,7 @@ enum { LOG_DEBUG_PRIORITY = LOG_DEBUG, LOG_INFO_PRIORITY = LOG_INFO,
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/panic.h"
+#include "base/thread.h"
 
 #define LINE_SIZE_MAX 1024                /* a longer line is cut */
 #define BUFFER_SIZE (256 * 1024)          /* some seconds of a busy log; what the disk may lag */
@@ -49,13 +52,19 @@ struct lines {
     char text[BUFFER_SIZE];
 };
 
-static struct logger {
-    atomic_int level;
-    pthread_mutex_t write_mutex, mutex;
-    pthread_cond_t filled;
+struct line_queue {
+    pthread_mutex_t mutex;
+    pthread_cond_t changed;
     struct lines buffers[2];
     struct lines *filling, *writing;
-    uint64_t dropped; /* lines, since the last one written */
+    uint64_t dropped; /* lines, since the last swap */
+};
+
+static struct logger {
+    atomic_int level;
+    pthread_mutex_t write_mutex;
+    struct line_queue file;
+    struct line_queue *_Atomic syslog; /* NULL: none; else it lives as long as the process */
     uint64_t unwritten; /* lines that are lost and not told yet; under write_mutex, as the next */
     bool is_torn;       /* the file ends within a line */
     atomic_bool open; /* the writer runs */
@@ -63,21 +72,33 @@ static struct logger {
     atomic_int fd; /* log_fd() takes no lock */
     char path[PATH_MAX]; /* "": stderr */
     atomic_bool is_renamed; /* the file: it is to be opened anew */
-    atomic_bool has_syslog;
     pthread_t writer;
     void (*sink)(void *context, enum log_level level, const char *line);
     void *sink_context;
 } logger = {
     .level = LOG_INFO,
     .write_mutex = PTHREAD_MUTEX_INITIALIZER,
-    .mutex = PTHREAD_MUTEX_INITIALIZER,
-    .filled = PTHREAD_COND_INITIALIZER,
-    .filling = &logger.buffers[0],
-    .writing = &logger.buffers[1],
+    .file = {.mutex = PTHREAD_MUTEX_INITIALIZER,
+             .changed = PTHREAD_COND_INITIALIZER,
+             .filling = &logger.file.buffers[0],
+             .writing = &logger.file.buffers[1]},
     .fd = STDERR_FILENO,
 };
 
 static const char *const level_names[] = {"debug", "info", "warn", "error", "off"};
+
+/* Makes the lines that have come `writing`; how many more were dropped. */
+static uint64_t swap(struct line_queue *q)
+{
+    pthread_mutex_lock(&q->mutex);
+    struct lines *full = q->filling;
+    q->filling = q->writing;
+    q->writing = full;
+    const uint64_t dropped = q->dropped;
+    q->dropped = 0;
+    pthread_mutex_unlock(&q->mutex);
+    return dropped;
+}
 
 /* The bytes that the file did not take. */
 static size_t write_some(const char *text, size_t size)
@@ -161,17 +182,9 @@ static void write_filled(void)
     char dropped_line[HEAD_SIZE_MAX] = "";
     if (atomic_exchange(&logger.is_renamed, false) && logger.path[0] != '\0')
         open_anew();
-    pthread_mutex_lock(&logger.mutex);
-    struct lines *full = logger.filling;
-    logger.filling = logger.writing;
-    logger.writing = full;
-    logger.unwritten += logger.dropped;
-    logger.dropped = 0;
-    pthread_mutex_unlock(&logger.mutex);
-
+    logger.unwritten += swap(&logger.file);
+    struct lines *full = logger.file.writing;
     logger.unwritten += write_out(full->text, full->size);
-    if (logger.has_syslog)
-        tell_syslog(full->text, full->size);
     full->size = 0;
     if (logger.unwritten > 0) {
         const size_t at = format_time(dropped_line, sizeof(dropped_line));
@@ -186,11 +199,11 @@ static void *writer_main(void *unused)
 {
     (void)unused;
     for (bool closing = false; !closing;) {
-        pthread_mutex_lock(&logger.mutex);
-        while (logger.filling->size == 0 && !logger.closing)
-            pthread_cond_wait(&logger.filled, &logger.mutex);
+        pthread_mutex_lock(&logger.file.mutex);
+        while (logger.file.filling->size == 0 && !logger.closing)
+            pthread_cond_wait(&logger.file.changed, &logger.file.mutex);
         closing = logger.closing;
-        pthread_mutex_unlock(&logger.mutex);
+        pthread_mutex_unlock(&logger.file.mutex);
 
         pthread_mutex_lock(&logger.write_mutex);
         write_filled();
@@ -239,10 +252,38 @@ enum status log_open(const char *path, enum log_level level, struct error *e)
     return STATUS_OK;
 }
 
+static void *syslog_main(void *context)
+{
+    struct line_queue *q = context;
+    for (;;) {
+        pthread_mutex_lock(&q->mutex);
+        q->writing->size = 0;
+        pthread_cond_broadcast(&q->changed); /* for await_syslog() */
+        while (q->filling->size == 0)
+            pthread_cond_wait(&q->changed, &q->mutex);
+        pthread_mutex_unlock(&q->mutex);
+
+        const uint64_t dropped = swap(q);
+        tell_syslog(q->writing->text, q->writing->size);
+        if (dropped > 0)
+            syslog(LOG_WARN_PRIORITY, "log: lines dropped count=%" PRIu64, dropped);
+    }
+    return NULL;
+}
+
 void log_to_syslog(const char *ident, int facility)
 {
-    openlog(ident, LOG_PID | LOG_NDELAY, facility);
-    atomic_store(&logger.has_syslog, true);
+    CHECK(logger.syslog == NULL);
+    struct line_queue *q = xcalloc(1, sizeof(*q));
+    pthread_mutex_init(&q->mutex, NULL);
+    pthread_cond_init(&q->changed, NULL);
+    q->filling = &q->buffers[0];
+    q->writing = &q->buffers[1];
+    openlog(ident, LOG_PID, facility); /* the thread connects: that may wait too */
+    const int outcome = thread_start_detached("syslog", syslog_main, q);
+    if (outcome != 0)
+        panic("syslog thread: %s", strerror(outcome));
+    logger.syslog = q;
 }
 
 static struct timespec in_seconds(int seconds)
@@ -253,14 +294,28 @@ static struct timespec in_seconds(int seconds)
     return until;
 }
 
+/* Until it has taken all lines, or stalls. */
+static void await_syslog(void)
+{
+    struct line_queue *q = logger.syslog;
+    if (q == NULL)
+        return;
+    const struct timespec until = in_seconds(DRAIN_WAIT_S);
+    pthread_mutex_lock(&q->mutex);
+    for (int late = 0; late == 0 && q->filling->size + q->writing->size > 0;)
+        late = pthread_cond_timedwait(&q->changed, &q->mutex, &until);
+    pthread_mutex_unlock(&q->mutex);
+}
+
 void log_close(void)
 {
     if (!logger.open)
         return;
-    pthread_mutex_lock(&logger.mutex);
+    await_syslog();
+    pthread_mutex_lock(&logger.file.mutex);
     logger.closing = true;
-    pthread_cond_signal(&logger.filled);
-    pthread_mutex_unlock(&logger.mutex);
+    pthread_cond_signal(&logger.file.changed);
+    pthread_mutex_unlock(&logger.file.mutex);
     const struct timespec until = in_seconds(CLOSE_WAIT_S);
     if (pthread_timedjoin_np(logger.writer, NULL, &until) != 0)
         return;
@@ -313,22 +368,22 @@ static size_t format_line(char *line, size_t size, const char *head, const char 
 }
 
 /* Drops the line when the writer lags by a whole buffer. */
-static void enqueue(const char *time, const char *line, size_t size)
+static void enqueue(struct line_queue *q, const char *time, const char *line, size_t size)
 {
     const size_t time_size = strlen(time);
-    pthread_mutex_lock(&logger.mutex);
-    struct lines *to = logger.filling;
+    pthread_mutex_lock(&q->mutex);
+    struct lines *to = q->filling;
     if (time_size + size + 1 > sizeof(to->text) - to->size) {
-        logger.dropped++;
+        q->dropped++;
     } else {
         if (to->size == 0)
-            pthread_cond_signal(&logger.filled); /* else the writer is on its way already */
+            pthread_cond_broadcast(&q->changed); /* else the writer is on its way already */
         memcpy(to->text + to->size, time, time_size);
         memcpy(to->text + to->size + time_size, line, size);
         to->text[to->size + time_size + size] = '\n';
         to->size += time_size + size + 1;
     }
-    pthread_mutex_unlock(&logger.mutex);
+    pthread_mutex_unlock(&q->mutex);
 }
 
 void log_line(enum log_level level, const char *module, const char *event, const char *format, ...)
@@ -348,7 +403,9 @@ void log_line(enum log_level level, const char *module, const char *event, const
 
     char time[TIME_SIZE_MAX];
     format_time(time, sizeof(time));
-    enqueue(time, line, size);
+    enqueue(&logger.file, time, line, size);
+    if (logger.syslog != NULL)
+        enqueue(logger.syslog, time, line, size);
     if (!logger.open)
         log_drain();
 }
@@ -362,8 +419,9 @@ int log_fd(void)
 void log_drain(void)
 {
     const struct timespec until = in_seconds(DRAIN_WAIT_S);
-    if (pthread_mutex_timedlock(&logger.write_mutex, &until) != 0)
-        return;
-    write_filled();
-    pthread_mutex_unlock(&logger.write_mutex);
+    if (pthread_mutex_timedlock(&logger.write_mutex, &until) == 0) {
+        write_filled();
+        pthread_mutex_unlock(&logger.write_mutex);
+    }
+    await_syslog();
 }

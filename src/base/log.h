@@ -15,7 +15,8 @@ enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR, LOG_OFF };
 
 /* path NULL or "" means stderr. Starts the writer thread. */
 enum status log_open(const char *path, enum log_level level, struct error *e) MUST_CHECK;
-/* From now on lines go to syslog, too. ident is kept. facility: one of syslog.h's. */
+/* From now on lines go to syslog, too; neither waits for the other. Once in a process. ident is
+ * kept. facility: one of syslog.h's. */
 void log_to_syslog(const char *ident, int facility);
 /* Writes what is left, ends the thread. One that hangs in a write is left to the process's end. */
 void log_close(void);

@@ -1,5 +1,6 @@
 """service_tests.py -- what a service manager is told (sd_notify): start, what is waited for, end."""
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -8,6 +9,7 @@ import time
 
 from avow import Cluster, free_ports
 from backup_tests import archived, backup
+from disk_tests import needs_mounts
 from input_tests import fails_with
 from recover_tests import CHECK
 from snapshot_tests import log_says, wait_for
@@ -170,6 +172,42 @@ def a_lone_node_needs_no_consensus_thread_until_others_come():
         cluster.check_logs()
 
 
+# The node gets a /dev of its own, in which log is the socket $1.
+OWN_DEV = """set -e; mount -t tmpfs none "$0"; touch "$0/null" "$0/urandom"; mkdir "$0/shm"
+for name in null urandom shm; do mount --bind "/dev/$name" "$0/$name"; done
+ln -s "$1" "$0/log"; mount --rbind "$0" /dev; shift; exec "$@" """
+
+
+@needs_mounts
+def a_syslog_that_stalls_does_not_stop_the_log_file() -> None:
+    with Cluster(1, namespaces=False, options=("--syslog-enabled", "yes")) as cluster, \
+            socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as daemon:
+        node, dev, path = cluster.nodes[0], cluster.directory + "/dev", cluster.directory + "/syslog"
+        os.mkdir(dev)
+        daemon.bind(path)
+        daemon.settimeout(30)
+        node.wrapper = ["unshare", "--mount", "sh", "-c", OWN_DEV, dev, path]
+
+        def overflow(last: str) -> None:
+            for _ in range(4):  # more than the socket and the node's buffers hold
+                node.call("EVAL", "for i = 1, 200 do redis.log(redis.LOG_WARNING, string.rep('x', 900)) end", 0)
+            wait_for("the file stands still", lambda: node.call("DEBUG", "LOG", last) and log_says(node, last), 10)
+
+        def hear(text: bytes) -> bytes:
+            while text not in (line := daemon.recv(4096)):
+                pass
+            return line
+
+        cluster.form()
+        assert re.match(rb"<134>.* redis\[%d\]: server: starting " % node.process.pid, hear(b"starting"))
+        overflow("first stall")
+        hear(b"lines dropped count=")
+        node.call("DEBUG", "LOG", "it reads again")
+        hear(b"it reads again")
+        overflow("second stall")
+        assert node.terminate() == 0
+
+
 def a_unixsocket_names_its_clients_and_is_taken_over_only_from_the_dead() -> None:
     def ask(*words: str) -> str:
         return subprocess.run(["redis-cli", "-s", path, *words], capture_output=True, text=True, timeout=30).stdout.strip()
@@ -196,7 +234,7 @@ def a_unixsocket_names_its_clients_and_is_taken_over_only_from_the_dead() -> Non
 
 
 TESTS = [a_log_file_that_was_renamed_is_opened_anew, a_log_file_that_cannot_be_opened_anew_goes_on,
-         a_fresh_volume_founds_a_cluster,
+         a_syslog_that_stalls_does_not_stop_the_log_file, a_fresh_volume_founds_a_cluster,
          a_lone_node_needs_no_consensus_thread_until_others_come,
          closed_streams_and_a_small_stack_do_no_harm,
          the_service_manager_is_told_how_far_a_node_is,
