@@ -41,29 +41,37 @@ static bool unescape(const char *from, size_t size, char *to, size_t to_size)
     return true;
 }
 
-static bool parse_login(const char *from, size_t size, struct address *a)
+/* A word without a colon is the password, as for redis-cli; but the user if there is a secret. */
+static bool parse_login(const char *from, size_t size, bool has_secret, struct address *a)
 {
     const char *colon = memchr(from, ':', size);
-    const size_t user_size = colon == NULL ? size : (size_t)(colon - from);
+    if (colon == NULL && has_secret)
+        return unescape(from, size, a->user, sizeof(a->user));
+    if (colon == NULL) {
+        a->may_be_open = true;
+        return unescape(from, size, a->password, sizeof(a->password));
+    }
+    const size_t user_size = (size_t)(colon - from);
+    a->names_user = user_size > 0;
     return unescape(from, user_size, a->user, sizeof(a->user)) &&
-           (colon == NULL ||
-            unescape(colon + 1, size - user_size - 1, a->password, sizeof(a->password)));
+           unescape(colon + 1, size - user_size - 1, a->password, sizeof(a->password));
 }
 
 enum status address_parse(const char *text, const char *secret, struct address *a, struct error *e)
 {
-    static const char form[] = "redis://[user[:password]@]host[:port], or rediss:// for TLS";
+    static const char form[] = "redis://[[user:]password@]host[:port], or rediss:// for TLS";
     *a = (struct address){.port = PORT_DEFAULT};
     a->is_secure = strncmp(text, "rediss://", 9) == 0;
     if (!a->is_secure && strncmp(text, "redis://", 8) != 0)
         return fail(e, STATUS_INVALID, "an address looks like %s", form);
     const char *host = strstr(text, "://") + 3, *at = strrchr(host, '@');
-    if (at != NULL && !parse_login(host, (size_t)(at - host), a))
+    const bool has_secret = secret != NULL && *secret != '\0';
+    if (at != NULL && !parse_login(host, (size_t)(at - host), has_secret, a))
         return fail(e, STATUS_INVALID,
                     "user or password of the address: too long, or a wrong %%XX");
     if (at != NULL)
         host = at + 1;
-    if (secret != NULL && a->password[0] == '\0' &&
+    if (has_secret && a->password[0] == '\0' &&
         snprintf(a->password, sizeof(a->password), "%s", secret) > ADDRESS_PASSWORD_MAX)
         return fail(e, STATUS_INVALID, "the password has more than %d bytes", ADDRESS_PASSWORD_MAX);
     size_t size = strcspn(host, ":/");
@@ -88,13 +96,21 @@ enum status address_parse(const char *text, const char *secret, struct address *
     return STATUS_OK;
 }
 
+/* In the words of Redis since 6, or before. */
+static bool tells_no_password(const redisReply *reply)
+{
+    return reply->type == REDIS_REPLY_ERROR && (strstr(reply->str, "without any password") ||
+                                                strstr(reply->str, "no password is set"));
+}
+
 static bool log_in(struct redisContext *c, const struct address *a, struct error *e)
 {
-    if (a->password[0] == '\0')
+    if (a->password[0] == '\0' && !a->names_user)
         return true;
     redisReply *reply = a->user[0] == '\0' ? redisCommand(c, "AUTH %s", a->password)
                                            : redisCommand(c, "AUTH %s %s", a->user, a->password);
-    const bool is_in = reply != NULL && reply->type == REDIS_REPLY_STATUS;
+    const bool is_in = reply != NULL && (reply->type == REDIS_REPLY_STATUS ||
+                                         (a->may_be_open && tells_no_password(reply)));
     if (!is_in)
         (void)!fail(e, STATUS_INVALID, "%s:%d does not let us in: %s%s", a->host, a->port,
                     reply == NULL ? c->errstr : reply->str,

@@ -1,4 +1,4 @@
-/* address.h -- redis://[user[:password]@]host[:port]; rediss:// is the same in TLS */
+/* address.h -- redis://[[user:]password@]host[:port]; rediss:// is the same in TLS */
 
 #ifndef IMPORT_ADDRESS_H
 #define IMPORT_ADDRESS_H
@@ -17,6 +17,8 @@ struct tunnel_options;
 
 struct address {
     char host[256], user[128], password[ADDRESS_PASSWORD_MAX + 1];
+    bool names_user;  /* "user:": it logs in even with an empty password */
+    bool may_be_open; /* a word alone: it is no error if the server asks for no password */
     int port;
     int timeout_ms; /* for a connection and for each reply; 0: as long as most take */
     bool is_secure;

@@ -16,7 +16,7 @@ static const char help[] =
     "usage: avow-import SOURCE [options]\n"
     "Copies all databases, deadlines and functions into a node of AvowDB. SOURCE is a dump.rdb, "
     "an\n"
-    "AOF file, an appendonlydir, or redis://[user[:password]@]host[:port] of a server that runs\n"
+    "AOF file, an appendonlydir, or redis://[[user:]password@]host[:port] of a server that runs\n"
     "(rediss:// with TLS); - reads a file from the standard input.\n"
     "\n"
     "  --to ADDRESS    the node; default redis://127.0.0.1:6379\n"

@@ -269,6 +269,21 @@ def an_address_means_what_it_says_or_is_refused() -> None:
             assert says in run_import("redis://" + address, *to, status=1), address
 
 
+def a_login_without_a_colon_or_a_password_is_that_of_redis_cli() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *AT_ONCE) as source:
+        cluster.form()
+        at, to = "@%s:%d" % source.address, ("--to", url_of(cluster))
+        run_import("redis://default" + at, *to)  # no password is asked for
+        source.client.call("ACL", "SETUSER", "open", "on", "nopass", "~*", "+@all")
+        source.client.call("ACL", "SETUSER", "reader", "on", ">other", "~*", "+@all")
+        source.client.call("ACL", "SETUSER", "default", ">" + "s@" * 100)
+        run_import("redis://" + "s%40" * 100 + at, *to)
+        run_import("redis://open:" + at, *to)
+        assert "WRONGPASS" in run_import("redis://reader" + at, *to, status=1)
+        with mock.patch.dict(os.environ, REDISCLI_AUTH="other"):
+            run_import("redis://reader" + at, *to)
+
+
 def deadlines_of_fields_come_from_a_server_that_runs() -> None:
     for program in sources():
         with Cluster(1, namespaces=False) as cluster, Source(program, *AT_ONCE) as source:
@@ -289,5 +304,5 @@ def deadlines_of_fields_come_from_a_server_that_runs() -> None:
 TESTS = [deadlines_of_fields_come_from_a_server_that_runs,
          long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
          what_stands_between_keys_is_passed_over_by_every_way_in,
-         an_address_means_what_it_says_or_is_refused,
+         an_address_means_what_it_says_or_is_refused, a_login_without_a_colon_or_a_password_is_that_of_redis_cli,
          a_server_without_the_data_is_not_copied_as_empty, a_redis_cluster_is_copied_whole_or_that_is_told]
