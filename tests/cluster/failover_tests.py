@@ -10,12 +10,14 @@ a writer fails the test.
 """
 import argparse
 import os
+import socket
 import statistics
 import sys
 import threading
 import time
 
-from avow import ONE_LEADER, Client, Cluster, ReplyError, Skipped, can_use_namespaces, is_sanitized, free_ports
+from avow import ONE_LEADER, Client, Cluster, Node, ReplyError, Skipped, can_use_namespaces, is_sanitized, free_ports
+from snapshot_tests import wait_for
 
 TIMES = 10
 MEDIAN_MS_MAX = 500  # in make check-cluster, whatever else the machine does
@@ -151,7 +153,37 @@ def a_transfer_of_the_lead_costs_no_error():
     check("transfer")
 
 
-REPLACED_SECONDS = 3 + 2  # TCP_USER_TIMEOUT; and its granularity, on a busy machine
+REPLACED_SECONDS = 4 + 1  # TCP_USER_TIMEOUT, and the granularity of the kernel's timers
+
+
+def dialed(node: Node, to: Node) -> dict[str, int]:
+    """The connections that the node has made to the other, with their unacknowledged bytes."""
+    remote = "%08X:%04X" % (int.from_bytes(socket.inet_aton(to.host), sys.byteorder), to.port + 10000)
+    with open("/proc/%d/net/tcp" % node.process.pid) as table:
+        rows = [line.split() for line in table]
+    return {row[1]: int(row[4].split(":")[0], 16) for row in rows if row[2:4] == [remote, "01"]}  # established
+
+
+def await_end_of_a_connection(leader: Node, follower: Node) -> float:
+    """Seconds from the first bytes that stay unacknowledged. Only the kernel is timed: a late look makes them fewer."""
+    def look() -> dict[str, int]:
+        return {**dialed(leader, follower), **dialed(follower, leader)}
+
+    first, since = look(), None
+    while True:
+        waited = 0.0 if since is None else time.monotonic() - since
+        now = look()
+        if len(first) < 4 or not first.keys() <= now.keys():  # each dials two
+            return waited
+        assert waited < REPLACED_SECONDS, "a dead connection is kept"
+        if since is None and any(now.values()):
+            since = time.monotonic()
+        leader.call("SET", "link", "cut")
+        time.sleep(0.02)
+
+
+def losses(nodes: tuple[Node, Node]) -> int:
+    return sum(node.log_tail(100000).count("connection lost") for node in nodes)
 
 
 def a_dead_link_is_replaced_in_bounded_time():
@@ -166,19 +198,16 @@ def a_dead_link_is_replaced_in_bounded_time():
         for there in (True, False):
             follower = [n for n in cluster.nodes if n is not leader][0]
             ends = (leader, follower) if there else (follower, leader)
-            before = leader.log_tail(100000).count("connection lost") + follower.log_tail(100000).count("connection lost")
-            cut = time.monotonic()
+            wait_for("they are not connected", lambda: len(dialed(leader, follower)) == len(dialed(follower, leader)) == 2)
+            before = losses(ends)
             cluster.cut(ends[0].number, ends[1].number)
-            while (leader.log_tail(100000).count("connection lost") +
-                   follower.log_tail(100000).count("connection lost") == before):
-                assert time.monotonic() - cut < REPLACED_SECONDS, "a dead connection is kept"
-                leader.call("SET", "link", "cut")
-                time.sleep(0.02)
+            seconds = await_end_of_a_connection(leader, follower)
+            wait_for("no node notices it", lambda: losses(ends) > before, 10)
             lost = time.monotonic()
             cluster.heal()
             follower.call("SET", "link", "back")
             print("    cut %s: a connection ended after %.1f s; served %.2f s after the link was back"
-                  % ("there" if there else "back", lost - cut, time.monotonic() - lost))
+                  % ("there" if there else "back", seconds, time.monotonic() - lost))
             assert leader.info("raft")["raft_term"] == term, "another term: " + leader.log_tail()
         cluster.check_equal()
         cluster.check_logs()
