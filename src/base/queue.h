@@ -43,6 +43,18 @@ static inline void queue_push_front(struct queue *q, struct queue_node *node)
     queue_insert_after(&q->ring, node);
 }
 
+/* All nodes of from go behind those of q. */
+static inline void queue_append(struct queue *q, struct queue *from)
+{
+    if (queue_is_empty(from))
+        return;
+    from->ring.next->prev = q->ring.prev;
+    from->ring.prev->next = &q->ring;
+    q->ring.prev->next = from->ring.next;
+    q->ring.prev = from->ring.prev;
+    queue_init(from);
+}
+
 /* Takes node out of whatever queue it is in; it may be taken out again without harm. */
 static inline void queue_remove(struct queue_node *node)
 {

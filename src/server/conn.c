@@ -23,6 +23,8 @@
 #include "server/rdb_transfer.h"
 #include "server/steps.h"
 
+#define FEW_SUBSCRIPTIONS 16 /* take no longer to end than their socket to close */
+
 /* --- life ------------------------------------------------------------------------------------- */
 
 static void address_text(const struct sockaddr_storage *address, char to[static 64])
@@ -98,6 +100,14 @@ static void stop_observing(struct conn *c)
     c->is_monitor = false;
 }
 
+/* All that close in a turn share one slice. The rest ends in conns_leave(). */
+static void end_subscriptions(struct conn *c)
+{
+    size_t *ended = &c->server->ended_subscriptions;
+    const size_t left = SUBSCRIPTIONS_PER_TURN - MIN(*ended, SUBSCRIPTIONS_PER_TURN);
+    *ended += pubsub_forget_some(c, MAX(left, FEW_SUBSCRIPTIONS));
+}
+
 void conn_close(struct conn *c, const char *why)
 {
     if (c->state == CONN_CLOSED)
@@ -107,7 +117,7 @@ void conn_close(struct conn *c, const char *why)
     c->state = CONN_CLOSED;
     slots_forget(c);
     forget_id(c);
-    pubsub_forget_some(c); /* the rest in conns_leave() */
+    end_subscriptions(c);
     stop_observing(c);
     conn_socket_close(c);
     if (c->is_ready)
@@ -148,13 +158,16 @@ void conns_reap(struct server *s)
 
 bool conns_leave(struct server *s)
 {
+    s->ended_subscriptions = 0;
     if (queue_is_empty(&s->leaving))
         return false;
-    struct conn *c = container_of(queue_first(&s->leaving), struct conn, node);
-    pubsub_forget_some(c);
-    if (!pubsub_is_subscriber(c)) {
-        queue_remove(&c->node);
-        free(c);
+    for (size_t left = SUBSCRIPTIONS_PER_TURN; left > 0 && !queue_is_empty(&s->leaving);) {
+        struct conn *c = container_of(queue_first(&s->leaving), struct conn, node);
+        left -= pubsub_forget_some(c, left);
+        if (!pubsub_is_subscriber(c)) {
+            queue_remove(&c->node);
+            free(c);
+        }
     }
     return true;
 }

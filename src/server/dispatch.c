@@ -182,6 +182,12 @@ enum dispatch dispatch_no_room(struct incoming *in, enum line line)
     return DISPATCH_LATER;
 }
 
+enum dispatch dispatch_next_turn(struct incoming *in)
+{
+    conn_make_ready(in->conn);
+    return DISPATCH_LATER;
+}
+
 enum dispatch dispatch_route(struct incoming *in, const struct request *request,
                              route_function *route)
 {
@@ -603,7 +609,11 @@ static enum dispatch dispatch_plain(struct incoming *in)
         if (publishes(flags) && postponed_add(in))
             return DISPATCH_TAKEN;
         const enum dispatch outcome = dispatch_barrier(in);
-        return outcome == DISPATCH_TAKEN ? dispatch_alone(in, dispatch_now(in)) : outcome;
+        if (outcome != DISPATCH_TAKEN)
+            return outcome;
+        if (in->arg_count == 1 && unsubscribe_slice(in->conn, in->info->name))
+            return dispatch_next_turn(in);
+        return dispatch_alone(in, dispatch_now(in));
     }
     if (flags & CMD_TRY_READ)
         return dispatch_script(in);

@@ -32,6 +32,9 @@ enum dispatch dispatch_ok(struct incoming *in, const char *text);
 
 enum dispatch dispatch_no_room(struct incoming *in, enum line line);
 
+/* A slice of its work is done: it comes again for the next. */
+enum dispatch dispatch_next_turn(struct incoming *in);
+
 enum dispatch dispatch_route(struct incoming *in, const struct request *request,
                              route_function *route);
 

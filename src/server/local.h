@@ -45,6 +45,10 @@ void config_get_finish(struct slot *slot);
 bool subscriber_refusal(const struct conn *c, const char *name,
                         char text[static SUBSCRIBER_REFUSAL_SIZE]);
 
+/* Before a command without arguments runs, with all before it answered. If it is UNSUBSCRIBE or its
+ * kin and has more than a slice to end: ends and confirms one slice, and returns true. */
+bool unsubscribe_slice(struct conn *c, const char *name);
+
 /* PUBLISH inside EXEC and scripts: to this node's own. Returns what it replies there. */
 uint64_t local_publish_effect(struct server *s, const struct exec *x, bool is_shard);
 /* What that would return now, in the whole cluster. */

@@ -15,13 +15,13 @@ static const char *const subscribed_words[TOPIC_KINDS] = {"subscribe", "psubscri
 static const char *const unsubscribed_words[TOPIC_KINDS] = {"unsubscribe", "punsubscribe",
                                                             "sunsubscribe"};
 
-static void confirm(struct conn *c, struct exec *x, enum topic_kind kind, const char *word,
-                    const struct bytes *name)
+static void confirm(struct conn *c, const struct reply *reply, enum topic_kind kind,
+                    const char *word, const struct bytes *name)
 {
-    struct buf *to = x->reply.out;
+    struct buf *to = reply->out;
     if (to == NULL)
         return;
-    const enum resp_protocol p = x->reply.protocol == 3 ? RESP3 : RESP2;
+    const enum resp_protocol p = reply->protocol == 3 ? RESP3 : RESP2;
     resp_push(to, p, 3);
     resp_bulk(to, bytes_from_string(word));
     if (name != NULL)
@@ -44,7 +44,19 @@ static void subscribe(struct server *s, struct conn *c, struct exec *x, enum top
                          pubsub_subscriptions_max(c));
             return;
         }
-        confirm(c, x, kind, subscribed_words[kind], &x->args[i]);
+        confirm(c, &x->reply, kind, subscribed_words[kind], &x->args[i]);
+    }
+}
+
+static void unsubscribe_oldest(struct conn *c, const struct reply *reply, enum topic_kind kind,
+                               uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        const struct queue_node *node = queue_first(&c->subscriber.subscriptions[kind]);
+        const struct topic *t = container_of(node, struct subscription, in_conn)->pair.topic;
+        const struct bytes name = topic_name(t); /* lives on: the topic is news */
+        pubsub_unsubscribe(c, kind, name);
+        confirm(c, reply, kind, unsubscribed_words[kind], &name);
     }
 }
 
@@ -53,20 +65,29 @@ static void unsubscribe(struct server *s, struct conn *c, struct exec *x, enum t
     local_speak(s, x);
     for (uint32_t i = 1; i < x->arg_count; i++) {
         pubsub_unsubscribe(c, kind, x->args[i]);
-        confirm(c, x, kind, unsubscribed_words[kind], &x->args[i]);
+        confirm(c, &x->reply, kind, unsubscribed_words[kind], &x->args[i]);
     }
     if (x->arg_count > 1)
         return;
-    const struct queue *own = &c->subscriber.subscriptions[kind];
-    if (queue_is_empty(own))
-        confirm(c, x, kind, unsubscribed_words[kind], NULL);
-    struct queue_node *node;
-    while ((node = queue_first(own)) != NULL) {
-        const struct topic *t = container_of(node, struct subscription, in_conn)->pair.topic;
-        const struct bytes name = topic_name(t); /* lives on: the topic is news */
-        pubsub_unsubscribe(c, kind, name);
-        confirm(c, x, kind, unsubscribed_words[kind], &name);
+    if (c->subscriber.counts[kind] == 0)
+        confirm(c, &x->reply, kind, unsubscribed_words[kind], NULL);
+    unsubscribe_oldest(c, &x->reply, kind, c->subscriber.counts[kind]);
+}
+
+bool unsubscribe_slice(struct conn *c, const char *name)
+{
+    for (int kind = 0; kind < TOPIC_KINDS; kind++) {
+        if (c->subscriber.counts[kind] <= SUBSCRIPTIONS_PER_TURN ||
+            strcmp(name, unsubscribed_words[kind]) != 0)
+            continue;
+        struct buf pushes = {0};
+        const struct reply reply = {.out = &pushes, .protocol = c->session.protocol};
+        unsubscribe_oldest(c, &reply, (enum topic_kind)kind, SUBSCRIPTIONS_PER_TURN);
+        conn_push(c, buf_bytes(&pushes));
+        buf_clear(&pushes);
+        return true;
     }
+    return false;
 }
 
 void local_subscribe(struct server *s, struct conn *c, struct exec *x)

@@ -204,6 +204,9 @@ enum dispatch multi_operation(struct incoming *in)
         const enum dispatch outcome = dispatch_barrier(in);
         if (outcome != DISPATCH_TAKEN)
             return outcome;
+        pubsub_forget_some(in->conn, SUBSCRIPTIONS_PER_TURN);
+        if (pubsub_is_subscriber(in->conn))
+            return dispatch_next_turn(in);
         conn_forget_listening(in->conn);
         in->conn->was_authenticated |= session->is_authenticated;
         session_reset(session);

@@ -8,6 +8,19 @@
 #include "server/sentinel_open.h"
 #include "server/server.h"
 
+struct teller {
+    struct queue_node in_tellers;
+    struct queue counts; /* struct remote_count */
+    uint64_t node;
+};
+
+struct remote_count {
+    struct queue_node in_teller; /* or in pubsub.stale */
+    struct remote_count *next;   /* of the same topic */
+    struct topic *topic;
+    uint64_t node, count;
+};
+
 /* --- topics ----------------------------------------------------------------------------------- */
 
 static struct topic *topic_of_node(struct dict_node *node)
@@ -33,26 +46,36 @@ void pubsub_init(struct pubsub *p)
         dict_init(&p->topics[kind], name_of_node);
     prefix_index_init(&p->patterns);
     queue_init(&p->news);
-    queue_init(&p->heard);
+    queue_init(&p->tellers);
+    queue_init(&p->stale);
     queue_init(&p->told);
 }
 
 static void topic_free(struct pubsub *p, struct topic *t)
 {
     CHECK(queue_is_empty(&t->subscriptions));
+    CHECK(t->remotes == NULL);
     dict_remove(&p->topics[t->kind], &t->node);
     if (t->kind == TOPIC_PATTERN)
         prefix_index_remove(&p->patterns, &t->entry);
     if (t->is_news)
         queue_remove(&t->news_node);
-    if (t->remote_count > 0)
-        queue_remove(&t->heard_node);
-    free(t->remotes);
     free(t);
+}
+
+static void teller_end(struct pubsub *p, struct teller *teller)
+{
+    queue_append(&p->stale, &teller->counts);
+    queue_remove(&teller->in_tellers);
+    free(teller);
 }
 
 void pubsub_clear(struct pubsub *p)
 {
+    while (!queue_is_empty(&p->tellers))
+        teller_end(p, container_of(queue_first(&p->tellers), struct teller, in_tellers));
+    while (pubsub_sweep(p))
+        continue;
     for (int kind = 0; kind < TOPIC_KINDS; kind++) {
         struct dict_node *node = dict_first(&p->topics[kind]), *next;
         for (; node != NULL; node = next) {
@@ -82,8 +105,12 @@ struct topic *pubsub_topic(const struct server *s, enum topic_kind kind, struct 
 static struct topic *topic_need(struct pubsub *p, enum topic_kind kind, struct bytes name)
 {
     struct topic *t = topic_find(p, kind, name);
-    if (t != NULL || p->topics[kind].count >= TOPICS_MAX || name.size > UINT32_MAX)
+    if (t != NULL || name.size > UINT32_MAX)
         return t;
+    if (p->topics[kind].count >= TOPICS_MAX)
+        pubsub_sweep(p); /* a count that finds no room is not told again */
+    if (p->topics[kind].count >= TOPICS_MAX)
+        return NULL;
     t = xcalloc(1, sizeof(*t) + name.size);
     t->kind = (uint8_t)kind;
     t->size = (uint32_t)name.size;
@@ -127,57 +154,84 @@ void pubsub_tell_all(struct server *s)
 
 /* --- other nodes' counts ---------------------------------------------------------------------- */
 
-static struct remote_count *remote_of(struct topic *t, uint64_t node)
+static struct teller *teller_of(const struct pubsub *p, uint64_t node)
 {
-    for (uint32_t i = 0; i < t->remote_count; i++)
-        if (t->remotes[i].node == node)
-            return &t->remotes[i];
+    struct queue_node *at = queue_first(&p->tellers);
+    for (; at != NULL; at = queue_next(&p->tellers, at))
+        if (container_of(at, struct teller, in_tellers)->node == node)
+            return container_of(at, struct teller, in_tellers);
     return NULL;
 }
 
-static void remote_remove(struct server *s, struct topic *t, struct remote_count *remote)
+static struct teller *teller_need(struct pubsub *p, uint64_t node)
 {
-    count(&s->pubsub, t, 0, -(int64_t)remote->count);
-    *remote = t->remotes[--t->remote_count];
-    if (t->remote_count == 0)
-        queue_remove(&t->heard_node);
+    struct teller *teller = teller_of(p, node);
+    if (teller != NULL)
+        return teller;
+    teller = xmalloc(sizeof(*teller));
+    teller->node = node;
+    queue_init(&teller->counts);
+    queue_push_back(&p->tellers, &teller->in_tellers);
+    return teller;
+}
+
+/* The link that leads to the count of node; or the last one, which is NULL. */
+static struct remote_count **remote_link(struct topic *t, uint64_t node)
+{
+    struct remote_count **link = &t->remotes;
+    while (*link != NULL && (*link)->node != node)
+        link = &(*link)->next;
+    return link;
+}
+
+static void remote_end(struct pubsub *p, struct remote_count *remote)
+{
+    struct topic *t = remote->topic;
+    count(p, t, 0, -(int64_t)remote->count);
+    *remote_link(t, remote->node) = remote->next;
+    queue_remove(&remote->in_teller);
+    free(remote);
+    pubsub_drop_unused(p, t);
 }
 
 void pubsub_note_remote(struct server *s, const struct topic_news *news)
 {
-    struct topic *t = news->count == 0 ? pubsub_topic(s, news->kind, news->name)
-                                       : topic_need(&s->pubsub, news->kind, news->name);
+    struct pubsub *p = &s->pubsub;
+    struct topic *t = news->count == 0 ? topic_find(p, news->kind, news->name)
+                                       : topic_need(p, news->kind, news->name);
     if (t == NULL)
         return;
-    struct remote_count *remote = remote_of(t, news->node);
+    struct remote_count **link = remote_link(t, news->node), *remote = *link;
     if (news->count == 0) {
         if (remote != NULL)
-            remote_remove(s, t, remote);
-        pubsub_drop_unused(&s->pubsub, t);
+            remote_end(p, remote);
         return;
     }
     if (remote == NULL) {
-        if (t->remote_count == 0)
-            queue_push_back(&s->pubsub.heard, &t->heard_node);
-        t->remotes = xrealloc(t->remotes, (t->remote_count + 1) * sizeof(*t->remotes));
-        remote = &t->remotes[t->remote_count++];
-        *remote = (struct remote_count){.node = news->node};
+        *link = remote = xmalloc(sizeof(*remote));
+        *remote = (struct remote_count){.topic = t, .node = news->node};
+    } else {
+        queue_remove(&remote->in_teller); /* it may be stale */
     }
-    count(&s->pubsub, t, 0, (int64_t)news->count - (int64_t)remote->count);
+    queue_push_back(&teller_need(p, news->node)->counts, &remote->in_teller);
+    count(p, t, 0, (int64_t)news->count - (int64_t)remote->count);
     remote->count = news->count;
 }
 
 void pubsub_forget_node(struct server *s, uint64_t node)
 {
-    struct queue_node *at = queue_first(&s->pubsub.heard), *next;
-    for (; at != NULL; at = next) {
-        next = queue_next(&s->pubsub.heard, at);
-        struct topic *t = container_of(at, struct topic, heard_node);
-        struct remote_count *remote = remote_of(t, node);
-        if (remote != NULL)
-            remote_remove(s, t, remote);
-        pubsub_drop_unused(&s->pubsub, t);
-    }
+    struct teller *teller = teller_of(&s->pubsub, node);
+    if (teller == NULL)
+        return;
+    teller_end(&s->pubsub, teller);
+    pubsub_sweep(&s->pubsub);
+}
+
+bool pubsub_sweep(struct pubsub *p)
+{
+    for (int i = 0; i < SUBSCRIPTIONS_PER_TURN && !queue_is_empty(&p->stale); i++)
+        remote_end(p, container_of(queue_first(&p->stale), struct remote_count, in_teller));
+    return !queue_is_empty(&p->stale);
 }
 
 /* --- subscriptions ---------------------------------------------------------------------------- */
@@ -272,18 +326,18 @@ bool pubsub_unsubscribe(struct conn *c, enum topic_kind kind, struct bytes name)
 
 void pubsub_forget(struct conn *c)
 {
-    while (pubsub_is_subscriber(c))
-        pubsub_forget_some(c);
+    pubsub_forget_some(c, SIZE_MAX);
 }
 
-void pubsub_forget_some(struct conn *c)
+size_t pubsub_forget_some(struct conn *c, size_t max)
 {
-    size_t left = SUBSCRIPTIONS_PER_TURN;
+    size_t ended = 0;
     for (int kind = 0; kind < TOPIC_KINDS; kind++) {
         const struct queue *own = &c->subscriber.subscriptions[kind];
-        for (; left > 0 && !queue_is_empty(own); left--)
+        for (; ended < max && !queue_is_empty(own); ended++)
             subscription_end(container_of(queue_first(own), struct subscription, in_conn));
     }
+    return ended;
 }
 
 /* --- messages --------------------------------------------------------------------------------- */

@@ -28,23 +28,17 @@ struct server;
 
 #define TOPICS_MAX (1u << 20)        /* of one kind, other nodes' included */
 #define SUBSCRIPTIONS_MAX (1u << 20) /* of one connection */
-#define SUBSCRIPTIONS_PER_TURN 2048  /* ended of a closed one: a million take half a second */
+#define SUBSCRIPTIONS_PER_TURN 2048  /* that end in one slice: a million take half a second */
 
 enum topic_kind { TOPIC_CHANNEL, TOPIC_PATTERN, TOPIC_SHARD, TOPIC_KINDS };
 
-struct remote_count {
-    uint64_t node, count;
-};
-
 struct topic {
     struct dict_node node;
-    struct queue_node news_node;  /* in pubsub.news while is_news; else in .told while local > 0 */
-    struct queue_node heard_node; /* in pubsub.heard while remote_count > 0 */
-    struct prefix_entry entry;    /* of a pattern: in pubsub.patterns */
+    struct queue_node news_node; /* in pubsub.news while is_news; else in .told while local > 0 */
+    struct prefix_entry entry;   /* of a pattern: in pubsub.patterns */
     struct queue subscriptions;
     struct remote_count *remotes;
     uint64_t local, remote;
-    uint32_t remote_count;
     uint8_t kind;
     bool is_news; /* local is to be told */
     uint32_t size;
@@ -73,7 +67,9 @@ struct pubsub {
     struct dict pairs;            /* struct subscription, by struct subscription_pair */
     uint64_t active[TOPIC_KINDS]; /* topics with a subscriber somewhere */
     uint64_t subscriptions;       /* of this node, all kinds */
-    struct queue news, heard;     /* struct topic */
+    struct queue tellers;         /* struct teller: other nodes, with the counts that they told */
+    struct queue stale;           /* struct remote_count, of nodes that were forgotten */
+    struct queue news;            /* struct topic */
     struct queue told;            /* the same; one that is repeated goes to the back */
     size_t told_count;
     size_t repeats_due;           /* so many from the front of told */
@@ -100,7 +96,7 @@ uint32_t pubsub_subscriptions_max(const struct conn *c);
 int pubsub_subscribe(struct conn *c, enum topic_kind kind, struct bytes name);
 bool pubsub_unsubscribe(struct conn *c, enum topic_kind kind, struct bytes name);
 void pubsub_forget(struct conn *c); /* all that it subscribes to */
-void pubsub_forget_some(struct conn *c); /* SUBSCRIPTIONS_PER_TURN at most */
+size_t pubsub_forget_some(struct conn *c, size_t max); /* returns how many */
 /* In the sense of Redis: in subscriber mode. */
 bool pubsub_is_subscriber(const struct conn *c);
 uint32_t pubsub_count(const struct conn *c); /* channels and patterns */
@@ -140,8 +136,10 @@ struct topic_news {
     uint64_t node, count;
 };
 void pubsub_note_remote(struct server *s, const struct topic_news *news);
-/* Nobody subscribes at node any more, as far as we know. */
+/* Nobody subscribes at node any more, as far as we know. Its counts go in slices, unless it tells
+ * them again before: the first at once, then one with each pubsub_sweep(). */
 void pubsub_forget_node(struct server *s, uint64_t node);
+bool pubsub_sweep(struct pubsub *p); /* true: more is left */
 void pubsub_tell_all(struct server *s); /* every count is to be repeated */
 void pubsub_drop_unused(struct pubsub *p, struct topic *t); /* frees it, if so */
 /* The shard's host calls it: enum relay_kind. */

@@ -382,6 +382,7 @@ uint64_t server_turn(struct server *s)
     conns_flush(s);
     conns_reap(s);
     busy = conns_leave(s) || busy;
+    busy = pubsub_sweep(&s->pubsub) || busy;
     busy = litter_turn(&s->litter) || busy;
     arena_reset(&s->arena);
     const uint64_t took_us = clock_boot_us() - began_us;

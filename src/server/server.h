@@ -123,6 +123,7 @@ struct server {
 
     struct queue conns, ready, outgoing, dead;
     struct queue leaving; /* reaped but for their subscriptions */
+    size_t ended_subscriptions; /* by conn_close(), in this turn */
     struct queue lines[LINE_COUNT];
     struct intake intake;
     struct client_memory client_memory;

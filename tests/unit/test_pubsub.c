@@ -1,6 +1,7 @@
 /* test_pubsub.c -- subscribers, messages and counts, of this node and as other nodes tell. */
 
 #include "test.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include "conn_world.h"
@@ -8,6 +9,7 @@
 #include "base/prng.h"
 #include "command/glob.h"
 #include "resp/resp_write.h"
+#include "runtime/loop.h"
 
 /* A second connection in the place of the first, for send_text() and received(). */
 struct other {
@@ -322,6 +324,102 @@ static void many_subscriptions_of_a_closed_connection_end_in_slices(void **state
     subscribe_to_many(w->conn, 3 * SUBSCRIPTIONS_PER_TURN, 4); /* for the end of the server */
 }
 
+static void connections_that_close_together_share_a_slice(void **state)
+{
+    struct world *w = *state;
+    const struct pubsub *p = &w->server->pubsub;
+    const uint32_t each = SUBSCRIPTIONS_PER_TURN / 2;
+    struct other others[9];
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        others[i] = take_second(w);
+        subscribe_to_many(others[i].conn, i < 8 ? each : 3, 4);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        conn_close(others[i].conn, "test");
+        close(others[i].client);
+    }
+    assert_false(pubsub_is_subscriber(others[8].conn)); /* a few always end at once */
+    assert_in_range(p->subscriptions, 5 * each, 6 * each);
+    conns_reap(w->server);
+    for (int i = 0; i < 3; i++)
+        assert_true(conns_leave(w->server));
+    assert_int_equal(p->subscriptions, 0);
+    assert_false(conns_leave(w->server));
+}
+
+/* The first turn of a request ends one slice of three. */
+static void begin_to_leave(struct world *w, const char *request)
+{
+    for (uint32_t i = 0; i < 3 * SUBSCRIPTIONS_PER_TURN; i++) {
+        char name[16];
+        snprintf(name, sizeof(name), "%u", i);
+        pubsub_subscribe(w->conn, TOPIC_PATTERN, bytes_from_string(name));
+    }
+    assert_int_equal(write(w->client, request, strlen(request)), strlen(request));
+    loop_wait(w->server->loop, 0);
+    assert_true(conns_turn(w->server));
+    assert_int_equal(pubsub_count(w->conn), 2 * SUBSCRIPTIONS_PER_TURN);
+}
+
+static void unsubscribe_and_reset_go_in_slices(void **state)
+{
+    struct world *w = *state;
+    struct buf want = {0}, got = {0};
+    begin_to_leave(w, "PING\r\nPUNSUBSCRIBE\r\nPING\r\n");
+    buf_append_string(&want, "*2\r\n$4\r\npong\r\n$0\r\n\r\n");
+    for (int i = 0, left = 3 * SUBSCRIPTIONS_PER_TURN; left-- > 0; i++)
+        buf_printf(&want, "*3\r\n$12\r\npunsubscribe\r\n$%d\r\n%d\r\n:%d\r\n",
+                   snprintf(NULL, 0, "%d", i), i, left);
+    buf_append_string(&want, "+PONG\r\n");
+    for (int i = 0; i < 100 && got.size < want.size; i++) {
+        turn(w);
+        buf_append_string(&got, received(w));
+    }
+    assert_true(bytes_equal(buf_bytes(&got), buf_bytes(&want)));
+    buf_clear(&want);
+    buf_clear(&got);
+
+    begin_to_leave(w, "RESET\r\nPUBSUB NUMPAT\r\n");
+    turn(w);
+    assert_string_equal(received(w), "+RESET\r\n:0\r\n");
+}
+
+static void tell_of(struct world *w, uint64_t node, uint32_t name, uint64_t count)
+{
+    const struct topic_news news = {TOPIC_CHANNEL, bytes_of(&name, sizeof(name)), node, count};
+    pubsub_note_remote(w->server, &news);
+}
+
+static uint64_t count_of(struct world *w, uint32_t name)
+{
+    const struct topic *t = pubsub_topic(w->server, TOPIC_CHANNEL, bytes_of(&name, sizeof(name)));
+    return t == NULL ? 0 : topic_count(t);
+}
+
+static void many_counts_of_a_lost_node_end_in_slices(void **state)
+{
+    struct world *w = *state;
+    struct pubsub *p = &w->server->pubsub;
+    const uint32_t all = 4 * SUBSCRIPTIONS_PER_TURN;
+    for (uint32_t i = 0; i < all; i++)
+        tell_of(w, 7, i, 1);
+    server_shard_host.relayed(w->server, 7, RELAY_DOWN, BYTES_NONE);
+    assert_int_equal(p->active[TOPIC_CHANNEL], all - SUBSCRIPTIONS_PER_TURN);
+    tell_of(w, 7, 0, 2); /* it is back: of one that is gone, and of some that are not yet */
+    tell_of(w, 7, all - 1, 3);
+    tell_of(w, 7, all - 2, 0);
+    tell_of(w, 8, all - 3, 4);
+    while (pubsub_sweep(p))
+        continue;
+    assert_int_equal(p->topics[TOPIC_CHANNEL].count, 3);
+    assert_int_equal(count_of(w, 0), 2);
+    assert_int_equal(count_of(w, all - 1), 3);
+    assert_int_equal(count_of(w, all - 3), 4);
+    for (uint32_t i = 0; i < all; i++) /* for the end of the server */
+        tell_of(w, 7, i, 1);
+    server_shard_host.relayed(w->server, 7, RELAY_LOST, BYTES_NONE);
+}
+
 static void counts_are_the_clusters(void **state)
 {
     struct world *w = *state;
@@ -453,6 +551,9 @@ int main(void)
         TEST(counts_are_repeated_in_portions_and_news_do_not_wait),
         TEST(repeated_counts_are_whole_while_subscribers_come_and_go),
         TEST(many_subscriptions_of_a_closed_connection_end_in_slices),
+        TEST(connections_that_close_together_share_a_slice),
+        TEST(unsubscribe_and_reset_go_in_slices),
+        TEST(many_counts_of_a_lost_node_end_in_slices),
         TEST(counts_are_the_clusters),
         TEST(messages_of_other_nodes_reach_subscribers_here),
         TEST(any_bytes_of_a_node_are_survived),
