@@ -370,7 +370,10 @@ static void reply_result(struct exec *x, struct sorting *s)
 
 static void push_result(struct exec *x, struct sorting *s, struct object *list)
 {
+    const uint64_t ahead = 8; /* once sorted, the values lie all over the memory */
     for (uint64_t i = s->from; i < s->to && !room_is_over(x); i++) {
+        if (i + ahead < s->to)
+            __builtin_prefetch(s->at[i + ahead].value.data);
         if (s->get_count == 0)
             list_push(x, list, LIST_RIGHT, s->at[i].value);
         for (uint32_t j = 0; j < s->get_count; j++) {

@@ -17,6 +17,8 @@
 #include "command/table.h"
 #include "resp/resp_write.h"
 
+#define ASKED_SUBKEY_MAX 256 /* beside the copies of a longer one a wait counts for little */
+
 /* --- members ---------------------------------------------------------------------------------- */
 
 static void allow_packed(struct exec *x, struct object *zset)
@@ -76,6 +78,17 @@ bool zset_put(struct exec *x, struct object *zset, struct bytes member, double s
     if (is_new)
         note_new(x, zset, member);
     return is_new;
+}
+
+void zset_ask(struct object *zset, struct bytes member, double score)
+{
+    uint8_t subkey[ASKED_SUBKEY_MAX];
+    if (member.size == 0 || member.size > sizeof(subkey) - sizeof(uint64_t))
+        return;
+    put_order(subkey, score);
+    memcpy(subkey + sizeof(uint64_t), member.data, member.size);
+    object_ask(zset, SPACE_MEMBER, member);
+    object_ask(zset, SPACE_SCORE, bytes_of(subkey, sizeof(uint64_t) + member.size));
 }
 
 /* Nobody looks whether it is there. */

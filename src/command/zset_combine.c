@@ -276,6 +276,19 @@ static void reply_combined(struct exec *x, enum combination combination)
             reply_bulk(x, r.at[i].member);
 }
 
+/* The members lie all over the memory, and so do the places of their rows. */
+static void put_result(struct exec *x, const struct result *r, struct object *to)
+{
+    const size_t ahead = 8;
+    for (size_t i = 0; i < r->count && !room_is_over(x); i++) {
+        if (i + 2 * ahead < r->count)
+            __builtin_prefetch(r->at[i + 2 * ahead].member.data);
+        if (i + ahead < r->count)
+            zset_ask(to, r->at[i + ahead].member, r->at[i + ahead].score);
+        zset_put(x, to, r->at[i].member, r->at[i].score);
+    }
+}
+
 static void store_combined(struct exec *x, enum combination combination, const char *event)
 {
     struct plan p = {.combination = combination, .stores = true, .numkeys = 2};
@@ -292,8 +305,7 @@ static void store_combined(struct exec *x, enum combination combination, const c
     object_open(x->keyspace, x->db, x->args[1], &to);
     if (r.count > 0) {
         zset_replace(x, &to);
-        for (size_t i = 0; i < r.count && !room_is_over(x); i++)
-            zset_put(x, &to, r.at[i].member, r.at[i].score);
+        put_result(x, &r, &to);
         changed(x, &to, EVENT_ZSET, event);
     } else if (to.type != TYPE_NONE) {
         delete_key(x, &to);

@@ -452,6 +452,26 @@ static uint64_t count_selection(struct object *zset, const struct selection *s)
     return count;
 }
 
+/* A script pays for each step of the walk, also where the room ends: there it is not ahead. */
+static void put_walked(struct exec *x, struct zset_walk *w, uint64_t count, struct object *to)
+{
+    struct object_run run = {0};
+    bool is_there = true;
+    while (is_there && !room_is_over(x)) {
+        object_run_reset(&run);
+        for (bool fits = true; fits && (is_there = count-- > 0 && zset_walk_next(w));) {
+            object_ask(to, SPACE_MEMBER, w->member);
+            fits = object_run_add(&run, to, SPACE_SCORE, w->subkey) && !x->in_script &&
+                   run.text.size < OBJECT_RUN_BYTES;
+        }
+        for (uint32_t i = 0; i < run.count && !room_is_over(x); i++) {
+            const struct bytes subkey = object_run_at(&run, i);
+            zset_put(x, to, bytes_from(subkey, sizeof(uint64_t)), zset_stored_score(subkey));
+        }
+    }
+    object_run_clear(&run);
+}
+
 /* The destination may be the source: that is read until the other is saved. */
 static void store_selection(struct exec *x, struct object *from, const struct selection *s)
 {
@@ -464,8 +484,7 @@ static void store_selection(struct exec *x, struct object *from, const struct se
     if (count > 0) {
         zset_replace(x, &to);
         select_begin(&w, from, s);
-        for (uint64_t i = 0; i < count && !room_is_over(x) && zset_walk_next(&w); i++)
-            zset_put(x, &to, w.member, w.score);
+        put_walked(x, &w, count, &to);
         zset_walk_end(&w);
         changed(x, &to, EVENT_ZSET, "zrangestore");
     } else if (to.type != TYPE_NONE) {

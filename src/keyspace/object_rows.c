@@ -7,6 +7,8 @@
 
 #include "keyspace/object_rows.h"
 
+#include "keyspace/object_run.h"
+
 /* An object up to here is walked in rows that are kept together (cache_cursor_expect_few). */
 #define SMALL_COUNT 512
 #define SMALL_BYTES ((uint64_t)32 << 10)
@@ -524,21 +526,44 @@ bool object_scan_rows(const struct object *o, bool (*goes_on)(void *context), vo
     return is_wanted;
 }
 
+/* rows: keys and values by turns, each behind its size. */
+static void put_all(struct keyspace *k, struct buf *rows)
+{
+    struct reader rest;
+    reader_init(&rest, buf_bytes(rows));
+    while (reader_left(&rest) > 0) {
+        const struct bytes key = reader_sized(&rest), value = reader_sized(&rest);
+        keyspace_row_put(k, key, value);
+    }
+    buf_reset(rows);
+}
+
+/* Small rows go in runs (object_run.h). */
 uint64_t object_copy_rows(struct object *o)
 {
     struct keyspace *k = o->keyspace;
     const uint64_t version = keyspace_next_version(k);
     struct cache_cursor cursor;
     walk_all_rows(o, &cursor);
-    struct buf to = {0};
+    struct buf to = {0}, run = {0};
     struct bytes key, value;
-    while (cache_cursor_next(&cursor, &key, &value)) {
+    for (uint64_t count = 1; cache_cursor_next(&cursor, &key, &value); count++) {
         buf_reset(&to);
         buf_append_u8(&to, 'I');
         buf_append_be64(&to, version);
         buf_append_bytes(&to, bytes_from(key, 9));
-        keyspace_row_put(k, buf_bytes(&to), value);
+        if (run.size == 0 && to.size + value.size >= OBJECT_RUN_BYTES) {
+            keyspace_row_put(k, buf_bytes(&to), value);
+            continue;
+        }
+        cache_ask(k->cache, buf_bytes(&to));
+        buf_append_sized(&run, buf_bytes(&to));
+        buf_append_sized(&run, value);
+        if (count % OBJECT_RUN_MAX == 0 || run.size >= OBJECT_RUN_BYTES)
+            put_all(k, &run);
     }
+    put_all(k, &run);
+    buf_clear(&run);
     buf_clear(&to);
     cache_cursor_close(&cursor);
     return version;

@@ -13,6 +13,7 @@
 #include "keyspace/object.h"
 
 #define OBJECT_RUN_MAX 16
+#define OBJECT_RUN_BYTES 4096 /* beyond them the copies cost more than the waits */
 
 struct object_run { /* all zero: empty */
     struct buf text; /* copies */
