@@ -190,7 +190,7 @@ bool consensus_state_is_elsewhere(const struct log_recovered *found)
 }
 
 /* Log and votes are sound, the state ends before them (§6.4): somebody else's snapshot takes its
- * place. Until then this node applies nothing and does not campaign. */
+ * place. Until then this node applies nothing and does not lead. */
 static enum status lose_state(struct consensus *c, struct opening *o, struct error *e)
 {
     const uint64_t base = o->trail.base_index;

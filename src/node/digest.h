@@ -5,7 +5,7 @@
  *   leader: a majority of the voters has one value, a member another -> WIRE_VERDICT to that one
  *   who is told, and finds it so: QUARANTINED; a leader that finds itself so hands over before
  *
- * A quarantined node serves nobody and stands for no election; its log is sound, so it goes on
+ * A quarantined node serves nobody and does not lead; its log is sound, so it goes on
  * voting and acknowledging. With auto_heal it asks the leader, who lets one voter at a time wipe
  * itself; empty then, it is replaced by itself under a new id (caretaker.c). */
 

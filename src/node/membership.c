@@ -99,8 +99,8 @@ bool config_can_decide(const struct consensus *c, const struct raft_config *conf
     return alive > config->incoming.count / 2;
 }
 
-/* One that could lead is not enough: a voter that cannot may have the longer log, and then gives
- * it no vote. */
+/* One that could lead is not enough: a voter that cannot may have the longer log, and an older
+ * build does not pass it on (raft/election.c). */
 static bool config_can_elect(struct consensus *c, const struct raft_config *config)
 {
     const struct raft_set *voters = &config->incoming;

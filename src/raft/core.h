@@ -45,6 +45,7 @@ struct raft {
     struct raft_hard_state hard;
     enum raft_role role;
     raft_node leader;
+    raft_node heir; /* it campaigns, or leads, only to pass its log on to this voter; 0 = no */
     bool state_lost, eligible;
 
     /* The log: terms by the trail, size and kind of entry i in marks[i % log_capacity]. */
@@ -66,6 +67,7 @@ struct raft {
     /* Ticks. */
     uint32_t elapsed_ticks, timeout_ticks; /* follower and candidates: towards the next campaign */
     uint32_t heard_ticks;                  /* since a leader was heard */
+    uint32_t leaderless_ticks;             /* the same, or since it led or started */
     uint32_t started_ticks;                /* since raft_open() */
     uint32_t promise_ticks;                /* left in which every vote is refused */
     bool promise_is_new; /* since the last flush: ticks until the next may be of time before it */

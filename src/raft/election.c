@@ -10,7 +10,12 @@
  *
  * role is written by the four become_ functions only. A vote is refused while a leader is alive as
  * far as we know, while we owe a lease promise, and for election_ticks after a start (the promise
- * and the leader of the life before are forgotten, but not void). */
+ * and the leader of the life before are forgotten, but not void).
+ *
+ * A voter that may not lead (no state, not eligible) can have the longest log, and then its vote
+ * may be missing for ever. So after some election timeouts without a leader it campaigns for an
+ * heir: a candidate that it has refused for its log. Elected, it sends its log and hands over. It
+ * commits nothing, so it answers no read; to its driver it stays a candidate. */
 
 #include "base/bytes.h"
 #include "base/panic.h"
@@ -18,6 +23,7 @@
 
 #define HURRY_TICKS_MIN 2 /* between the attempts of a fast failover */
 #define HURRY_TICKS_SPREAD 3
+#define HEIR_ELECTIONS 4 /* timeouts in which the others would have elected one, if they could */
 
 static void count_tick(uint32_t *ticks)
 {
@@ -98,6 +104,7 @@ static void leave_office(struct raft *r)
     r->timeout_now_sent = false;
     r->heartbeat_due = false;
     r->heard_ticks = RAFT_NEVER; /* of other leaders it knows nothing */
+    r->leaderless_ticks = 0;
 }
 
 void become_follower(struct raft *r, raft_term term, raft_node leader)
@@ -110,6 +117,7 @@ void become_follower(struct raft *r, raft_term term, raft_node leader)
         set_term(r, term, 0);
     r->role = RAFT_FOLLOWER;
     r->leader = leader;
+    r->heir = 0;
     r->votes_due = false;
     votes_clear(r);
     draw_timeout(r);
@@ -159,16 +167,23 @@ void become_leader(struct raft *r)
     const struct raft_entry noop = {.term = r->hard.current_term, .kind = RAFT_NOOP};
     log_append(r, &noop, 1);
     r->own_term_first = r->trail.last_index;
+    if (r->heir != 0 && transfer_begin(r, r->heir) != STATUS_OK)
+        become_follower(r, r->hard.current_term, 0);
 }
 
 /* Time */
+
+static bool may_lead(const struct raft *r)
+{
+    return !r->state_lost && r->eligible;
+}
 
 /* A node may campaign that is a voter by the newest configuration or by one that may yet come back.
  * One that the newest removes, not committed as far as it knows, has to: its log may be the
  * longest, and then no other can win before it has passed that entry on (dissertation §4.2.2). */
 bool may_campaign(const struct raft *r)
 {
-    return config_log_has_voter(&r->configs, r->options.self) && !r->state_lost && r->eligible &&
+    return config_log_has_voter(&r->configs, r->options.self) && (may_lead(r) || r->heir != 0) &&
            log_has_room(r, r->trail.last_index + 2) && r->hard.current_term < RAFT_INDEX_MAX;
 }
 
@@ -214,7 +229,7 @@ void leader_heard(struct raft *r, raft_node leader)
     CHECK(r->role != RAFT_LEADER);
     CHECK(r->leader == 0 || r->leader == leader || r->role != RAFT_FOLLOWER);
     r->hurry_ticks = 0;
-    r->heard_ticks = 0;
+    r->heard_ticks = r->leaderless_ticks = 0;
     if (r->role != RAFT_FOLLOWER) {
         become_follower(r, r->hard.current_term, leader);
         return;
@@ -271,6 +286,7 @@ void election_tick(struct raft *r)
 {
     count_tick(&r->started_ticks);
     count_tick(&r->heard_ticks);
+    count_tick(&r->leaderless_ticks);
     if (r->promise_ticks > 0 && !r->promise_is_new)
         r->promise_ticks--;
     if (r->role == RAFT_LEADER) {
@@ -284,8 +300,8 @@ void election_tick(struct raft *r)
         draw_timeout(r);
     if (r->elapsed_ticks < r->timeout_ticks && !(is_alone(r) && r->leader == 0))
         return;
-    if (may_campaign(r) && r->promise_ticks == 0) /* To campaign is to vote, for oneself. */
-        become_pre_candidate(r);
+    if (r->heir == 0 && may_campaign(r) && r->promise_ticks == 0)
+        become_pre_candidate(r); /* To campaign is to vote, for oneself. */
     else if (r->role != RAFT_FOLLOWER || r->promise_ticks == 0)
         become_follower(r, r->hard.current_term, 0); /* a learner, too, forgets a silent leader */
     else
@@ -301,13 +317,30 @@ static bool is_up_to_date(const struct raft *r, const struct raft_message *m)
            (m->log_term == last_term && m->index >= r->trail.last_index);
 }
 
+/* The candidate's log has to reach ours: there is no state to send. */
+static void campaign_for(struct raft *r, const struct raft_message *m)
+{
+    if (may_lead(r) || r->role != RAFT_FOLLOWER || m->index < r->trail.base_index ||
+        r->leaderless_ticks < HEIR_ELECTIONS * r->options.election_ticks ||
+        !set_contains(&raft_config(r)->incoming, m->from))
+        return;
+    r->heir = m->from;
+    if (may_campaign(r))
+        become_pre_candidate(r);
+    else
+        r->heir = 0;
+}
+
 enum status receive_pre_vote(struct raft *r, const struct raft_message *m)
 {
-    const bool granted = m->term > r->hard.current_term && !refuses_votes(r) && is_up_to_date(r, m);
+    const bool is_free = m->term > r->hard.current_term && !refuses_votes(r);
+    const bool granted = is_free && is_up_to_date(r, m);
     struct raft_message *reply = reply_new(r, m, RAFT_MSG_PRE_VOTE_REPLY);
     reply->reject = !granted;
     if (granted)
         reply->term = m->term;
+    else if (is_free)
+        campaign_for(r, m);
     return STATUS_OK;
 }
 

@@ -54,8 +54,13 @@ static void check_peers(const struct raft *r)
 static void check_role(const struct raft *r)
 {
     CHECK((r->role == RAFT_LEADER) == (r->leader == r->options.self)); /* 4 */
-    CHECK(r->role == RAFT_FOLLOWER || !r->state_lost);
-    CHECK(r->role == RAFT_FOLLOWER || r->eligible);
+    CHECK(r->role == RAFT_FOLLOWER || r->heir != 0 || !r->state_lost); /* 10 */
+    CHECK(r->role == RAFT_FOLLOWER || r->heir != 0 || r->eligible);
+    CHECK(r->role != RAFT_FOLLOWER || r->heir == 0);
+    if (r->role == RAFT_LEADER && r->heir != 0) {
+        CHECK(r->transfer_to == r->heir);
+        CHECK(!leader_has_committed(r));
+    }
     if (r->role == RAFT_LEADER || r->role == RAFT_CANDIDATE)
         CHECK(r->hard.voted_for == r->options.self);
     if (r->role == RAFT_LEADER) {

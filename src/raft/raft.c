@@ -554,12 +554,23 @@ static uint64_t rests_on(const struct raft *r, const struct raft_message *m)
     return MAX(hard, durable_after(&r->durable, m->index));
 }
 
+/* A driver has none of a leader's duties while the core leads for an heir. */
+static enum raft_role role_to_tell(const struct raft *r)
+{
+    return r->role == RAFT_LEADER && r->heir != 0 ? RAFT_CANDIDATE : r->role;
+}
+
+static raft_node leader_to_tell(const struct raft *r)
+{
+    return r->heir != 0 ? 0 : r->leader;
+}
+
 static void role_flush(struct raft *r)
 {
     struct raft_output *o = &r->output;
-    o->role = r->role;
+    o->role = role_to_tell(r);
     o->term = r->hard.current_term;
-    o->leader = r->leader;
+    o->leader = leader_to_tell(r);
     o->role_changed =
         o->role != r->told_role || o->term != r->told_term || o->leader != r->told_leader;
     r->told_role = o->role;
@@ -579,7 +590,7 @@ static void commits_flush(struct raft *r)
 const struct raft_output *raft_flush(struct raft *r)
 {
     output_begin(r);
-    if (r->role == RAFT_LEADER) {
+    if (r->role == RAFT_LEADER && r->heir == 0) {
         leader_advance_commit(r);
         change_flush(r);
     }
@@ -635,9 +646,9 @@ raft_index raft_newest_terms(const struct raft *r, size_t terms)
 void raft_status(const struct raft *r, struct raft_status *status)
 {
     *status = (struct raft_status){
-        .role = r->role,
+        .role = role_to_tell(r),
         .term = r->hard.current_term,
-        .leader = r->leader,
+        .leader = leader_to_tell(r),
         .voted_for = r->hard.voted_for,
         .commit_index = r->commit_index,
         .applied_index = r->applied_index,

@@ -39,7 +39,7 @@ struct raft_saved {
     const uint32_t *sizes; /* bytes of entry base_index + 1 + i; NULL = unknown, counted as 4 KiB */
     raft_index commit_index; /* = applied index of the state */
     bool state_lost; /* §6.4: log sound, state gone; commit_index = trail->base_index. Votes and
-                        acknowledges, does not campaign, commits nothing before a snapshot came */
+                        acknowledges, does not lead, commits nothing before a snapshot came */
 };
 
 enum raft_message_type {
@@ -91,7 +91,7 @@ enum raft_input_type {
     RAFT_TRANSFER,           /* .node: hand leadership over */
     RAFT_UNREACHABLE,        /* .node: its connection broke (leader's: and a new one was refused) */
     RAFT_COMMIT_WANTED,      /* .node: who waits there is told at once; .ok: of what comes, too */
-    RAFT_ELIGIBLE,           /* .ok: whether this node may campaign, or lead; at first it may */
+    RAFT_ELIGIBLE,           /* .ok: whether this node may lead; at first it may */
 };
 
 /* type, and the fields named beside it; the others are ignored. */

@@ -157,7 +157,7 @@ static struct progress *peer_of_reply(struct raft *r, const struct raft_message 
 /* One transfer to a peer at a time, and a pause after it, in which it may tell of its success. */
 static void snapshot_ask(struct raft *r, struct progress *p)
 {
-    if (p->snapshot_running || p->snapshot_wait_ticks > 0)
+    if (p->snapshot_running || p->snapshot_wait_ticks > 0 || r->heir != 0)
         return;
     p->snapshot_running = true;
     const bool fit = set_add(&r->output.snapshot_to, p->node);

@@ -27,8 +27,11 @@ enum status transfer_begin(struct raft *r, raft_node to)
 
 void transfer_tick(struct raft *r)
 {
-    if (r->transfer_to != 0 && ++r->transfer_ticks >= r->options.election_ticks)
-        r->transfer_to = 0;
+    if (r->transfer_to == 0 || ++r->transfer_ticks < r->options.election_ticks)
+        return;
+    r->transfer_to = 0;
+    if (r->heir != 0)
+        become_follower(r, r->hard.current_term, 0);
 }
 
 static void timeout_now_send(struct raft *r, raft_node to)

@@ -686,6 +686,49 @@ static void no_voter_heals_while_another_has_no_room(void **state)
     net_free(n);
 }
 
+/* It has acknowledged entries that the only voter that could lead lacks, and gives it no vote. */
+static void a_voter_that_cannot_lead_passes_its_longer_log_on(void **state)
+{
+    (void)state;
+    for (int has_state = 0; has_state < 2; has_state++) {
+        struct net *n = net_new(58);
+        net_form(n, 3);
+        if (has_state)
+            digests(n, 4096, (const uint64_t[]){5, 5, 7});
+        else
+            lose_state(n, 2);
+        net_cut(n, 0, 1, true);
+        net_set_load(n, true, true);
+        net_run(n, SECOND / 10);
+        const uint64_t acknowledged = net_view(n, 0).applied_index;
+        assert_true(net_view(n, 1).applied_index < acknowledged);
+        net_crash(n, 0, KV_MEM_KILL);
+        net_run(n, 2 * SECOND);
+        assert_int_equal(net_leader(n), 1);
+        assert_true(net_view(n, 1).applied_index > acknowledged);
+        assert_int_equal(net_consensus(n, 2)->leader_since_us, 0);
+        net_free(n);
+    }
+}
+
+/* Of two voters: the leader dies with entries that it has sent and not yet written. */
+static void a_leader_returns_beside_a_longer_log_without_a_state(void **state)
+{
+    (void)state;
+    struct net *n = net_new(59);
+    net_form(n, 2);
+    lose_state(n, 1);
+    net_stall(n, 0, true);
+    net_set_load(n, true, false);
+    net_run(n, SECOND / 10);
+    net_crash(n, 0, KV_MEM_KILL);
+    net_stall(n, 0, false);
+    net_start(n, 0, false);
+    net_run(n, 3 * SECOND);
+    assert_int_equal(net_leader(n), 0);
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -717,6 +760,8 @@ int main(void)
         cmocka_unit_test(a_silent_learner_is_not_promoted_at_the_cost_of_the_majority),
         cmocka_unit_test(the_lead_is_not_offered_to_a_quarantined_voter),
         cmocka_unit_test(no_voter_heals_while_another_has_no_room),
+        cmocka_unit_test(a_voter_that_cannot_lead_passes_its_longer_log_on),
+        cmocka_unit_test(a_leader_returns_beside_a_longer_log_without_a_state),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

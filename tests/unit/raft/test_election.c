@@ -455,6 +455,50 @@ static void a_candidate_yields_to_the_leader_of_its_term(void **state)
     story_close(&t);
 }
 
+/* The heir does not take over here. */
+static void a_node_that_may_not_lead_is_elected_only_for_an_heir(void **state)
+{
+    (void)state;
+    const struct raft_message shorter = {
+        .type = RAFT_MSG_PRE_VOTE, .from = 2, .term = 2, .index = 2, .log_term = 1};
+    struct raft_message too_short = shorter;
+    too_short.index = 1;
+    for (int state_lost = 0; state_lost < 2; state_lost++) {
+        struct story t;
+        story_open(&t, &(struct story_setup){.base = 2, .base_term = 1, TERMS(1),
+                                             .state_lost = state_lost});
+        story_input(&t, &(struct raft_input){.type = RAFT_ELIGIBLE, .ok = state_lost});
+        story_tick(&t, 2 * STORY_ELECTION);
+        story_receive(&t, &shorter);
+        assert_int_equal(t.out.role, RAFT_FOLLOWER);
+        story_tick(&t, 2 * STORY_ELECTION);
+        story_receive(&t, &too_short);
+        assert_int_equal(t.out.role, RAFT_FOLLOWER);
+        story_receive(&t, &shorter);
+        assert_true(story_sent(&t, RAFT_MSG_PRE_VOTE_REPLY, 2)->reject);
+        story_receive(&t, &(struct raft_message){.type = RAFT_MSG_PRE_VOTE_REPLY, .from = 2,
+                                                 .term = 2});
+        story_receive(&t, &(struct raft_message){.type = RAFT_MSG_VOTE_REPLY, .from = 2,
+                                                 .term = 2});
+        assert_non_null(story_sent(&t, RAFT_MSG_APPEND, 2));
+        story_persist(&t);
+        story_tick(&t, STORY_ELECTION / 2);
+        story_ack(&t, 2, 4);
+        assert_non_null(story_sent(&t, RAFT_MSG_TIMEOUT_NOW, 2));
+        assert_int_equal(t.out.role, RAFT_CANDIDATE);
+        assert_int_equal(story_status(&t).leader, 0);
+        assert_int_equal(story_status(&t).commit_index, 2);
+        story_receive(&t, &(struct raft_message){.type = RAFT_MSG_HEARTBEAT_REPLY, .from = 3,
+                                                 .term = 2, .want_snapshot = true});
+        assert_int_equal(t.out.snapshot_to.count, 0);
+        story_propose(&t, 10);
+        assert_int_equal(t.status, STATUS_BUSY);
+        story_tick(&t, STORY_ELECTION / 2);
+        assert_int_equal(t.out.role, RAFT_FOLLOWER);
+        story_close(&t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -476,6 +520,7 @@ int main(void)
         cmocka_unit_test(a_start_refuses_votes_for_promises_that_may_still_hold),
         cmocka_unit_test(who_may_not_campaign_does_not),
         cmocka_unit_test(a_candidate_yields_to_the_leader_of_its_term),
+        cmocka_unit_test(a_node_that_may_not_lead_is_elected_only_for_an_heir),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
