@@ -105,7 +105,7 @@ bool member_is_alive(const struct consensus *c, raft_node node);
 bool learner_is_ready(const struct consensus *c, raft_node node);
 /* A majority of the voters in config has answered this leader lately, and is not about to heal. */
 bool config_can_decide(const struct consensus *c, const struct raft_config *config);
-/* The same of the voters in force, if node falls out; and that majority takes entries now. */
+/* The same of the voters in force, if node falls out; and that majority has states and room. */
 bool majority_stays_without(const struct consensus *c, raft_node node);
 /* A learner at address that is newer than old: somebody began to replace old by it. 0 = none. */
 raft_node learner_beside(const struct consensus *c, raft_node old,

@@ -102,6 +102,7 @@ struct peer {
     uint64_t silent_again_us;    /* when the shard is told again that nothing comes from it */
     raft_index applied;          /* as it told at applied_us; a leader tells a majority's */
     uint64_t applied_us, late_since_us; /* the last: 0 = it is not late (pace.h) */
+    bool has_no_state;           /* as it told then */
     int64_t wall_from_boot_ms;   /* its wall clock, less our boot clock */
     bool wall_known;
     uint8_t space; /* enum space_level, as it says */

@@ -112,15 +112,16 @@ static bool config_can_elect(struct consensus *c, const struct raft_config *conf
 }
 
 /* Neither a snapshot nor room on its disk has to come first. */
-static bool takes_entries(const struct consensus *c, raft_node node)
+static bool is_whole(const struct consensus *c, raft_node node)
 {
     if (node == c->identity.node_id)
         return true;
     struct raft_status at;
     struct raft_peer_status progress;
     raft_status(c->raft, &at);
+    const struct peer *p = peer_find((struct consensus *)c, node);
     return find_progress(c, node, &progress) && progress.match_index + 1 >= at.first_index &&
-           peer_find((struct consensus *)c, node)->space != SPACE_NONE;
+           !p->has_no_state && p->space != SPACE_NONE;
 }
 
 bool majority_stays_without(const struct consensus *c, raft_node node)
@@ -129,7 +130,7 @@ bool majority_stays_without(const struct consensus *c, raft_node node)
     uint32_t count = 0;
     for (uint32_t i = 0; i < voters->count; i++)
         count += voters->node[i] != node && member_stays(c, voters->node[i]) &&
-                 takes_entries(c, voters->node[i]);
+                 is_whole(c, voters->node[i]);
     return count > voters->count / 2;
 }
 

@@ -9,19 +9,13 @@
 #define TOLD_ELECTIONS 5 /* a node that is overloaded answers late, and still counts */
 #define TELLING_LEVEL 10 /* all builds of this feature level tell */
 
-/* Without a state, applied_index is where the log begins. */
-static bool has_state_to_serve(const struct consensus *c)
-{
-    struct raft_status at;
-    raft_status(c->raft, &at);
-    return c->told_service == SERVICE_FULL && !at.state_lost;
-}
-
+/* A node without a state wants a snapshot, and its applied_index is where its log begins. */
 void pace_tell(const struct consensus *c, struct raft_message *m)
 {
     if (m->type == RAFT_MSG_HEARTBEAT)
         m->index = c->pace.majority;
-    else if (m->type == RAFT_MSG_HEARTBEAT_REPLY && has_state_to_serve(c))
+    else if (m->type == RAFT_MSG_HEARTBEAT_REPLY && c->told_service == SERVICE_FULL &&
+             !m->want_snapshot)
         m->index = c->applied_index;
 }
 
@@ -31,7 +25,8 @@ void pace_heard(struct consensus *c, struct raft_message *m)
         return;
     struct peer *p = peer_find(c, m->from);
     if (p != NULL) {
-        p->applied = m->index;
+        p->has_no_state = m->want_snapshot;
+        p->applied = p->has_no_state ? 0 : m->index; /* older builds tell one all the same */
         p->applied_us = c->now_us;
     }
     m->index = 0;

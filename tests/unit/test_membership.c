@@ -729,6 +729,34 @@ static void a_leader_returns_beside_a_longer_log_without_a_state(void **state)
     net_free(n);
 }
 
+/* The leader's would be the only state. */
+static void no_voter_heals_while_another_has_no_state(void **state)
+{
+    (void)state;
+    struct net *n = net_new(62);
+    int slot = 2;
+    net_set_auto_heal(n);
+    net_form(n, 3);
+    lose_state(n, 1);
+    net_consensus(n, slot)->digests.is_quarantined = true;
+    assert_false(net_run_until(n, 3 * SECOND, slot_is_to_heal, &slot));
+    net_free(n);
+}
+
+/* Else neither would ever be well. */
+static void of_two_quarantined_voters_one_heals(void **state)
+{
+    (void)state;
+    struct net *n = net_new(63);
+    net_set_auto_heal(n);
+    net_form(n, 3);
+    for (int slot = 1; slot < 3; slot++)
+        net_consensus(n, slot)->digests.is_quarantined = true;
+    net_run(n, 3 * SECOND);
+    assert_int_equal(net_is_to_heal(n, 1) + net_is_to_heal(n, 2), 1);
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -762,6 +790,8 @@ int main(void)
         cmocka_unit_test(no_voter_heals_while_another_has_no_room),
         cmocka_unit_test(a_voter_that_cannot_lead_passes_its_longer_log_on),
         cmocka_unit_test(a_leader_returns_beside_a_longer_log_without_a_state),
+        cmocka_unit_test(no_voter_heals_while_another_has_no_state),
+        cmocka_unit_test(of_two_quarantined_voters_one_heals),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
