@@ -172,15 +172,16 @@ static void look_at_backlog(struct consensus *c)
 
 /* --- clock ------------------------------------------------------------------------------------ */
 
-/* The voter whose clock is nearest to the median; 0 = none is known. With three clocks that all
- * differ the one with the longest log may be further off than we are, and would hand over again. */
+/* The voter whose clock is nearest to the median; 0 = none would stay in office. One whose clock is
+ * wrong as well would hand back, and so would one with less room than we have. */
 static raft_node best_clock(struct consensus *c, int64_t median_ms)
 {
     raft_node best = 0;
-    int64_t best_off_ms = INT64_MAX;
+    int64_t best_off_ms = WALL_OFF_MS + 1;
     for (size_t i = 0; i < PEERS_MAX; i++) {
         const struct peer *p = &c->peers[i];
-        if (!clock_is_known(c, p) || !space_suits_leader(c, p->node) || pace_cannot_lead(c, p))
+        if (!clock_is_known(c, p) || !space_suits_leader(c, p->node) || p->space > c->space.own ||
+            pace_cannot_lead(c, p))
             continue;
         const int64_t off_ms = llabs(p->wall_from_boot_ms - median_ms);
         if (off_ms < best_off_ms) {

@@ -757,6 +757,39 @@ static void of_two_quarantined_voters_one_heals(void **state)
     net_free(n);
 }
 
+static uint64_t terms_in_a_minute(struct net *n)
+{
+    net_run(n, 25 * SECOND);
+    const uint64_t term = net_view(n, 0).term;
+    net_run(n, 60 * SECOND);
+    return net_view(n, 0).term - term;
+}
+
+static void the_lead_does_not_go_to_and_fro_for_wrong_clocks(void **state)
+{
+    (void)state;
+    struct net *n = net_new(60);
+    net_form(n, 3);
+    digests(n, 4096, (const uint64_t[]){5, 5, 7}); /* its clock is the only right one */
+    net_skew(n, 0, 60000);
+    net_skew(n, 1, -60000);
+    assert_int_equal(terms_in_a_minute(n), 0);
+    net_free(n);
+}
+
+static void the_only_voter_with_room_leads_with_a_wrong_clock(void **state)
+{
+    (void)state;
+    struct net *n = net_new(61);
+    net_form(n, 3);
+    net_skew(n, 2, 60000);
+    for (int slot = 0; slot < 2; slot++)
+        kv_mem_disk_set_space(net_disk(n, slot), NET_DISK_RESERVE * 3 / 4);
+    assert_int_equal(terms_in_a_minute(n), 0);
+    assert_int_equal(net_leader(n), 2);
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -792,6 +825,8 @@ int main(void)
         cmocka_unit_test(a_leader_returns_beside_a_longer_log_without_a_state),
         cmocka_unit_test(no_voter_heals_while_another_has_no_state),
         cmocka_unit_test(of_two_quarantined_voters_one_heals),
+        cmocka_unit_test(the_lead_does_not_go_to_and_fro_for_wrong_clocks),
+        cmocka_unit_test(the_only_voter_with_room_leads_with_a_wrong_clock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
