@@ -40,7 +40,8 @@ static bool promote_learner(struct consensus *c)
     return false;
 }
 
-/* The voter that has been silent the longest, and for too long; 0 = none. */
+/* The voter that has answered no heartbeat the longest, and for too long; 0 = none. One that hears
+ * nobody still asks for votes, and an older copy sends digests. */
 static raft_node dead_voter(const struct consensus *c)
 {
     raft_node dead = 0;
@@ -48,15 +49,29 @@ static raft_node dead_voter(const struct consensus *c)
     for (uint32_t i = 0; i < c->config.incoming.count; i++) {
         const raft_node node = c->config.incoming.node[i];
         const struct peer *p = peer_find((struct consensus *)c, node);
-        if (node == c->identity.node_id)
+        if (node == c->identity.node_id || pace_unanswered_us(c, p) <= most_us)
             continue;
-        const uint64_t since_us = MAX(p == NULL ? 0 : p->heard_us, c->leader_since_us);
-        if (c->now_us - since_us <= most_us)
-            continue;
-        most_us = c->now_us - since_us;
+        most_us = pace_unanswered_us(c, p);
         dead = node;
     }
     return dead;
+}
+
+/* One that is ready; one that is quarantined or full only for lack of another. 0 = none. */
+static raft_node best_spare(struct consensus *c)
+{
+    raft_node best = 0;
+    for (uint32_t i = 0; i < c->config.learners.count; i++) {
+        const raft_node node = c->config.learners.node[i];
+        if (!node_set_has(&c->spares, node) || !member_is_alive(c, node) ||
+            !learner_is_ready(c, node))
+            continue;
+        const struct peer *p = peer_find(c, node);
+        if (p->space != SPACE_NONE && !pace_cannot_lead(c, p))
+            return node;
+        best = best == 0 ? node : best;
+    }
+    return best;
 }
 
 /* They swap places: the dead one may come back, and is the spare then. Not where the spare stands
@@ -64,29 +79,25 @@ static raft_node dead_voter(const struct consensus *c)
 static bool use_spare(struct consensus *c)
 {
     const raft_node dead = c->o.replace_dead_ms == 0 ? 0 : dead_voter(c);
-    for (uint32_t i = 0; dead != 0 && i < c->config.learners.count; i++) {
-        const raft_node spare = c->config.learners.node[i];
-        if (!node_set_has(&c->spares, spare) || !member_is_alive(c, spare) ||
-            !learner_is_ready(c, spare))
-            continue;
-        struct members target = membership_now(c);
-        node_set_remove(&target.config.incoming, dead);
-        node_set_remove(&target.config.learners, spare);
-        node_set_remove(&target.spares, spare);
-        node_set_add(&target.config.incoming, spare);
-        if (learner_beside(c, dead, book_find(&c->book, dead)) != spare) {
-            node_set_add(&target.config.learners, dead);
-            node_set_add(&target.spares, dead);
-        }
-        raft_index index;
-        if (!config_can_decide(c, &target.config) ||
-            membership_propose(c, &target, &index) != STATUS_OK)
-            return false;
-        log_warn("consensus", "a voter has been dead for too long, a spare takes its seat",
-                 "dead=%" PRIu64 " spare=%" PRIu64, dead, spare);
-        return true;
+    const raft_node spare = dead == 0 ? 0 : best_spare(c);
+    if (spare == 0)
+        return false;
+    struct members target = membership_now(c);
+    node_set_remove(&target.config.incoming, dead);
+    node_set_remove(&target.config.learners, spare);
+    node_set_remove(&target.spares, spare);
+    node_set_add(&target.config.incoming, spare);
+    if (learner_beside(c, dead, book_find(&c->book, dead)) != spare) {
+        node_set_add(&target.config.learners, dead);
+        node_set_add(&target.spares, dead);
     }
-    return false;
+    raft_index index;
+    if (!config_can_decide(c, &target.config) ||
+        membership_propose(c, &target, &index) != STATUS_OK)
+        return false;
+    log_warn("consensus", "a voter has been dead for too long, a spare takes its seat",
+             "dead=%" PRIu64 " spare=%" PRIu64, dead, spare);
+    return true;
 }
 
 /* Its directory was emptied, by itself (digest.h) or with its disk; a voter's successor may already

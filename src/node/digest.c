@@ -75,7 +75,7 @@ static void find_self_wrong(struct consensus *c, raft_index index)
 }
 
 /* Voters whose state differs from the majority's in row must not lead either. */
-static raft_node sound_successor(const struct consensus *c, const struct digest_row *row)
+static raft_node sound_successor(struct consensus *c, const struct digest_row *row)
 {
     uint64_t digest;
     if (!row_majority(c, row, &digest))
@@ -83,7 +83,8 @@ static raft_node sound_successor(const struct consensus *c, const struct digest_
     for (uint32_t i = 0; i < row->count; i++)
         if (row->at[i].digest == digest && row->at[i].node != c->identity.node_id &&
             node_set_has(&c->config.incoming, row->at[i].node) &&
-            member_is_alive(c, row->at[i].node))
+            member_is_alive(c, row->at[i].node) &&
+            !pace_cannot_lead(c, peer_find(c, row->at[i].node)))
             return row->at[i].node;
     return 0;
 }

@@ -82,8 +82,15 @@ bool pace_may_be_late(const struct consensus *c, const struct peer *p)
     return p->build.level >= TELLING_LEVEL && pace_told_by(c, p) < c->pace.marks[0];
 }
 
+uint64_t pace_unanswered_us(const struct consensus *c, const struct peer *p)
+{
+    return c->now_us - MAX(p == NULL ? 0 : p->applied_us, c->leader_since_us);
+}
+
 bool pace_cannot_lead(const struct consensus *c, const struct peer *p)
 {
+    if (pace_unanswered_us(c, p) >= 2 * election_us(c))
+        return true;
     return p != NULL && p->build.level >= TELLING_LEVEL && p->applied_us > c->leader_since_us &&
            p->applied == 0;
 }

@@ -44,7 +44,10 @@ void pace_heard(struct consensus *c, struct raft_message *m);
 raft_index pace_told_by(const struct consensus *c, const struct peer *p);
 /* It is late, or has not told yet. */
 bool pace_may_be_late(const struct consensus *c, const struct peer *p);
-/* It has told this leader of no state that it serves: it is quarantined, or waits for one. */
+/* Since it answered a heartbeat of this leader, or since the election. p may be NULL. */
+uint64_t pace_unanswered_us(const struct consensus *c, const struct peer *p);
+/* It answers this leader no more, or has told of no state that it serves: it is quarantined, or
+ * waits for one. */
 bool pace_cannot_lead(const struct consensus *c, const struct peer *p);
 
 #endif

@@ -790,6 +790,72 @@ static void the_only_voter_with_room_leads_with_a_wrong_clock(void **state)
     net_free(n);
 }
 
+/* Its requests for votes arrive all the time. */
+static void a_voter_that_hears_nobody_gets_no_lead_and_loses_its_seat(void **state)
+{
+    (void)state;
+    struct net *n = net_new(67);
+    net_set_replace_dead(n, 20000);
+    net_form(n, 3);
+    net_start(n, 3, false);
+    must(n, 0, &(struct admin){.op = ADMIN_ADD_LEARNER, AT(3)});
+    for (int slot = 0; slot < 4; slot++)
+        net_cut(n, slot, 1, true);
+    net_run(n, SECOND);
+    net_skew(n, 0, 60000);
+    net_skew(n, 2, -1000);
+    net_run(n, 15 * SECOND);
+    assert_int_equal(net_leader(n), 2);
+    net_run(n, 21 * SECOND);
+    assert_true(member_of(n, 2, 4).voter);
+    net_free(n);
+}
+
+static bool has_other_leader(struct net *n, void *context)
+{
+    (void)context;
+    return net_leader(n) > 0;
+}
+
+/* Writes wait while it tries. */
+static void a_leader_that_is_wrong_passes_over_a_voter_without_a_state(void **state)
+{
+    (void)state;
+    struct net *n = net_new(68);
+    net_form(n, 3);
+    lose_state(n, 1);
+    for (int slot = 1; slot <= 3; slot++) {
+        const struct consensus_mail mail = {.kind = MAIL_DIGEST, .index = 4096, .id = slot < 3};
+        assert_true(mailbox_send(net_inbox(n, slot % 3), &mail));
+        net_run(n, SECOND / 50);
+    }
+    net_run_until(n, SECOND / 5, has_other_leader, NULL);
+    assert_int_equal(net_leader(n), 2);
+    net_free(n);
+}
+
+static void of_two_spares_the_one_that_is_well_takes_the_seat(void **state)
+{
+    (void)state;
+    for (int is_full = 0; is_full < 2; is_full++) {
+        struct net *n = net_new(66);
+        net_set_replace_dead(n, 1000);
+        net_form(n, 3);
+        for (int slot = 3; slot < 5; slot++) {
+            net_start(n, slot, false);
+            must(n, 0, &(struct admin){.op = ADMIN_ADD_LEARNER, AT(slot)});
+        }
+        if (is_full)
+            kv_mem_disk_set_space(net_disk(n, 3), NET_DISK_RESERVE / 4);
+        else
+            net_consensus(n, 3)->digests.is_quarantined = true;
+        net_crash(n, 2, KV_MEM_KILL);
+        net_run(n, 3 * SECOND);
+        assert_true(member_of(n, 0, 5).voter);
+        net_free(n);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -827,6 +893,9 @@ int main(void)
         cmocka_unit_test(of_two_quarantined_voters_one_heals),
         cmocka_unit_test(the_lead_does_not_go_to_and_fro_for_wrong_clocks),
         cmocka_unit_test(the_only_voter_with_room_leads_with_a_wrong_clock),
+        cmocka_unit_test(a_voter_that_hears_nobody_gets_no_lead_and_loses_its_seat),
+        cmocka_unit_test(a_leader_that_is_wrong_passes_over_a_voter_without_a_state),
+        cmocka_unit_test(of_two_spares_the_one_that_is_well_takes_the_seat),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
