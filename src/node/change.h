@@ -103,7 +103,8 @@ void membership_introduce(struct consensus *c, raft_node node);
 bool member_is_alive(const struct consensus *c, raft_node node);
 /* Heard since it last came back, and hardly behind: fit to vote. */
 bool learner_is_ready(const struct consensus *c, raft_node node);
-/* A majority of the voters in config has answered this leader lately, and is not about to heal. */
+/* A majority of the voters in config has answered this leader lately, is not about to heal, and
+ * does not lag for lack of room. */
 bool config_can_decide(const struct consensus *c, const struct raft_config *config);
 /* The same of the voters in force, if node falls out; and that majority has states and room. */
 bool majority_stays_without(const struct consensus *c, raft_node node);

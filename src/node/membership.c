@@ -91,11 +91,21 @@ bool learner_is_ready(const struct consensus *c, raft_node node)
            !should_apply_first(c, p);
 }
 
+/* A CONFIG entry reaches a full disk, but not behind entries that it refuses. */
+static bool waits_for_room(const struct consensus *c, raft_node node)
+{
+    const struct peer *p = peer_find((struct consensus *)c, node);
+    struct raft_peer_status progress;
+    return p != NULL && p->space == SPACE_NONE && find_progress(c, node, &progress) &&
+           progress.match_index < c->commit_index;
+}
+
 bool config_can_decide(const struct consensus *c, const struct raft_config *config)
 {
     uint32_t alive = 0;
     for (uint32_t i = 0; i < config->incoming.count; i++)
-        alive += member_stays(c, config->incoming.node[i]);
+        alive += member_stays(c, config->incoming.node[i]) &&
+                 !waits_for_room(c, config->incoming.node[i]);
     return alive > config->incoming.count / 2;
 }
 
@@ -226,9 +236,9 @@ static void propose(struct consensus *c, struct change *change, const struct mem
                     enum change_step step)
 {
     if (!config_can_decide(c, &target->config)) {
-        refuse_unless_it_passes(c, change, "most of the voters that there would be do not answer, "
-                                "and without them nothing could be decided: bring them back first, "
-                                "or remove those that are gone");
+        refuse_unless_it_passes(c, change, "most of the voters that there would be do not answer "
+                                "or have no room, and without them nothing could be decided: bring "
+                                "them back first, or remove those that are gone");
         return;
     }
     if (!node_set_has(&target->config.incoming, c->identity.node_id) &&

@@ -856,6 +856,35 @@ static void of_two_spares_the_one_that_is_well_takes_the_seat(void **state)
     }
 }
 
+/* The change would wait behind entries that it refuses, and so would all writes. */
+static void no_change_rests_on_a_voter_that_lags_for_lack_of_room(void **state)
+{
+    (void)state;
+    struct net *n = net_new(64);
+    net_form(n, 3);
+    kv_mem_disk_set_space(net_disk(n, 1), NET_DISK_RESERVE / 4);
+    net_set_load(n, true, false);
+    net_run(n, SECOND / 2);
+    net_set_load(n, false, false);
+    must_not(n, 0, &(struct admin){.op = ADMIN_REMOVE, .node = 3}, "no room");
+    must(n, 0, &(struct admin){.op = ADMIN_REMOVE, .node = 2});
+    net_free(n);
+}
+
+static void a_cluster_of_full_disks_changes_its_members(void **state)
+{
+    (void)state;
+    struct net *n = net_new(65);
+    net_form(n, 3);
+    for (int slot = 0; slot < 3; slot++)
+        kv_mem_disk_set_space(net_disk(n, slot), NET_DISK_RESERVE / 4);
+    net_run(n, SECOND);
+    net_start(n, 3, false);
+    must(n, 0, &(struct admin){.op = ADMIN_ADD_LEARNER, AT(3)});
+    must(n, 0, &(struct admin){.op = ADMIN_REMOVE, .node = 3});
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -896,6 +925,8 @@ int main(void)
         cmocka_unit_test(a_voter_that_hears_nobody_gets_no_lead_and_loses_its_seat),
         cmocka_unit_test(a_leader_that_is_wrong_passes_over_a_voter_without_a_state),
         cmocka_unit_test(of_two_spares_the_one_that_is_well_takes_the_seat),
+        cmocka_unit_test(no_change_rests_on_a_voter_that_lags_for_lack_of_room),
+        cmocka_unit_test(a_cluster_of_full_disks_changes_its_members),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
