@@ -91,6 +91,25 @@ def with_auto_heal_a_node_whose_state_differs_comes_back_as_a_new_one():
         cluster.check_logs()
 
 
+def writes_that_only_a_quarantined_voter_holds_outlive_the_leader():
+    """With AVOW_OLD_SERVER the node that takes over is that build."""
+    with Cluster(3, options=("--digest-every", "8")) as cluster:
+        cluster.mix_in_old_build()
+        cluster.form()
+        one, bad, heir = cluster.nodes
+        damage(cluster, bad)
+        count_up(one, 40)
+        wait_for("quarantine", lambda: bad.info("raft")["raft_service"] == "quarantined")
+        heir.kill()
+        cluster.wait_writable(nodes=[one])
+        count_up(one, 40)
+        one.kill()
+        heir.start()
+        cluster.wait_writable(nodes=[heir])
+        assert heir.call("GET", "counter") == b"100"
+        cluster.check_logs()
+
+
 def an_older_copy_of_a_directory_is_found_out():
     with Cluster(3, options=("--auto-heal", "yes")) as cluster:
         cluster.form()
@@ -176,4 +195,5 @@ def the_doctor_says_what_is_wrong():
 TESTS = [the_doctor_says_what_is_wrong,
          a_node_whose_state_differs_is_quarantined_until_it_is_replaced,
          with_auto_heal_a_node_whose_state_differs_comes_back_as_a_new_one,
+         writes_that_only_a_quarantined_voter_holds_outlive_the_leader,
          an_older_copy_of_a_directory_is_found_out]
