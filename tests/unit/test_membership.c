@@ -885,6 +885,23 @@ static void a_cluster_of_full_disks_changes_its_members(void **state)
     net_free(n);
 }
 
+/* It comes late, from a leader of before. The present one counts on the node. */
+static void only_the_present_leader_lets_a_node_heal(void **state)
+{
+    (void)state;
+    const struct wire_verdict permission = {.node = 3, .may_heal = true};
+    struct net *n = net_new(69);
+    net_set_auto_heal(n);
+    net_form(n, 3);
+    struct consensus *c = net_consensus(n, 2);
+    c->digests.is_quarantined = true;
+    digest_verdict(c, 2, &permission);
+    assert_false(net_is_to_heal(n, 2));
+    digest_verdict(c, 1, &permission);
+    assert_true(net_is_to_heal(n, 2));
+    net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -927,6 +944,7 @@ int main(void)
         cmocka_unit_test(of_two_spares_the_one_that_is_well_takes_the_seat),
         cmocka_unit_test(no_change_rests_on_a_voter_that_lags_for_lack_of_room),
         cmocka_unit_test(a_cluster_of_full_disks_changes_its_members),
+        cmocka_unit_test(only_the_present_leader_lets_a_node_heal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
