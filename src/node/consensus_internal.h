@@ -142,6 +142,11 @@ static inline uint64_t election_us(const struct consensus *c)
 {
     return (uint64_t)c->o.election_ticks * c->o.tick_ms * 1000;
 }
+static inline bool is_of_our_term(const struct consensus *c, raft_index index)
+{
+    struct raft_entry e;
+    return raft_entry_at(c->raft, index, &e) && e.term == c->term;
+}
 /* raft_step() and raft_flush() of the core, recorded if that is wanted. */
 enum status core_step(struct consensus *c, const struct raft_input *input, raft_index *first);
 const struct raft_output *core_flush(struct consensus *c);

@@ -121,12 +121,6 @@ static void look_at_disk(struct consensus *c)
 
 /* --- apply ------------------------------------------------------------------------------------ */
 
-static bool is_of_our_term(const struct consensus *c, raft_index index)
-{
-    struct raft_entry e;
-    return raft_entry_at(c->raft, index, &e) && e.term == c->term;
-}
-
 /* The voter that has applied most: more than least, and an entry of our term; 0 = none has. */
 static raft_node most_applied(struct consensus *c, raft_index least)
 {

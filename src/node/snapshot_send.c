@@ -144,8 +144,8 @@ static struct peer *next_peer(struct consensus *c)
 
 bool snapshot_state_is_elsewhere(struct consensus *c, raft_node except)
 {
-    if (!is_leader(c))
-        return c->leader != 0; /* no node without a state is elected */
+    if (!is_leader(c)) /* a node without a state may be elected, but it commits nothing */
+        return c->leader != 0 && is_of_our_term(c, c->commit_index);
     struct raft_status at;
     raft_status(c->raft, &at);
     for (uint32_t i = 0; i < c->config.incoming.count; i++) {

@@ -711,6 +711,29 @@ static void a_voter_that_cannot_lead_passes_its_longer_log_on(void **state)
     }
 }
 
+static bool second_follows_third(struct net *n, void *context)
+{
+    (void)context;
+    return net_consensus(n, 1)->leader == net_consensus(n, 2)->identity.node_id;
+}
+
+/* A save that meets a bad block would drop the only state. */
+static void who_leads_for_an_heir_is_not_taken_to_have_a_state(void **state)
+{
+    (void)state;
+    struct net *n = net_new(60);
+    net_form(n, 3);
+    lose_state(n, 2);
+    net_cut(n, 0, 1, true);
+    net_set_load(n, true, true);
+    net_run(n, SECOND / 10);
+    assert_true(snapshot_state_is_elsewhere(net_consensus(n, 1), 0));
+    net_crash(n, 0, KV_MEM_KILL);
+    assert_true(net_run_until(n, 2 * SECOND, second_follows_third, NULL));
+    assert_false(snapshot_state_is_elsewhere(net_consensus(n, 1), 0));
+    net_free(n);
+}
+
 /* Of two voters: the leader dies with entries that it has sent and not yet written. */
 static void a_leader_returns_beside_a_longer_log_without_a_state(void **state)
 {
@@ -934,6 +957,7 @@ int main(void)
         cmocka_unit_test(the_lead_is_not_offered_to_a_quarantined_voter),
         cmocka_unit_test(no_voter_heals_while_another_has_no_room),
         cmocka_unit_test(a_voter_that_cannot_lead_passes_its_longer_log_on),
+        cmocka_unit_test(who_leads_for_an_heir_is_not_taken_to_have_a_state),
         cmocka_unit_test(a_leader_returns_beside_a_longer_log_without_a_state),
         cmocka_unit_test(no_voter_heals_while_another_has_no_state),
         cmocka_unit_test(of_two_quarantined_voters_one_heals),
