@@ -603,6 +603,14 @@ static void check_silence(struct sim *s, struct sim_node *n, const struct raft_o
     n->asked_more = out->has_more;
 }
 
+static bool leads_for_heir(const struct raft_output *out)
+{
+    for (size_t i = 0; out->role == RAFT_CANDIDATE && i < out->message_count; i++)
+        if (out->messages[i].type == RAFT_MSG_HEARTBEAT)
+            return true;
+    return false;
+}
+
 void sim_flush(struct sim *s, struct sim_node *n)
 {
     const struct raft_output *out = raft_flush(n->core);
@@ -623,7 +631,7 @@ void sim_flush(struct sim *s, struct sim_node *n)
         if (n->log.at[i].raft.kind == RAFT_CONFIG)
             n->state.config = n->log.at[i].payload;
     }
-    if (out->role_changed && out->role == RAFT_LEADER)
+    if ((out->role_changed && out->role == RAFT_LEADER) || leads_for_heir(out))
         check_new_leader(s, n);
     take_lease(s, n, out);
     for (size_t i = 0; i < out->message_count; i++)

@@ -52,7 +52,7 @@ static struct faults draw_faults(struct prng *p)
         .transfer = prng_chance(p, 1, 2) ? 10 : 0,
         .compact = prng_chance(p, 2, 3) ? 30 : 0,
         .unreachable = prng_chance(p, 1, 2) ? 20 : 0,
-        .ineligible = prng_chance(p, 1, 4) ? 5 : 0,
+        .ineligible = prng_chance(p, 1, 3) ? 10 : 0,
         .propose = (uint32_t)prng_below(p, 900),
         .read = (uint32_t)prng_below(p, 300),
         .hear = prng_chance(p, 1, 2) ? 300 : 10, /* questions may be long on their way */
@@ -104,12 +104,13 @@ static void random_input(struct sim *s, struct sim_node *n, enum raft_input_type
     const struct raft_input input = {.type = type, .node = node, .ok = false};
     const enum status status = sim_step(s, n, &input);
     (void)status;
-    if (type == RAFT_ELIGIBLE) {
-        const struct raft_input again = {.type = type, .ok = true};
-        sim_flush(s, n);
-        const enum status back = sim_step(s, n, &again);
-        CHECK(back == STATUS_OK);
-    }
+}
+
+static void set_eligible(struct sim *s, struct sim_node *n, bool ok)
+{
+    const enum status status =
+        sim_step(s, n, &(struct raft_input){.type = RAFT_ELIGIBLE, .ok = ok});
+    CHECK(status == STATUS_OK);
 }
 
 static void clients(struct sim *s, const struct faults *f, struct sim_node *n)
@@ -158,7 +159,7 @@ static void faults_of_node(struct sim *s, const struct faults *f, struct sim_nod
     if (happens(s, f->unreachable))
         random_input(s, n, RAFT_UNREACHABLE);
     if (happens(s, f->ineligible))
-        random_input(s, n, RAFT_ELIGIBLE);
+        set_eligible(s, n, happens(s, 500));
     if (happens(s, f->crash))
         sim_crash(s, n);
 }
@@ -261,9 +262,11 @@ static void calm_tick(struct sim *s)
 static void calm(struct sim *s)
 {
     memset(s->cut, 0, sizeof(s->cut));
-    for (size_t i = 0; i < s->node_count; i++)
+    for (size_t i = 0; i < s->node_count; i++) {
         if (s->nodes[i].core == NULL)
             sim_start(s, &s->nodes[i]);
+        set_eligible(s, &s->nodes[i], true);
+    }
 
     uint32_t leaderless = 0; /* a change of members under way may take its leader at any time */
     for (uint32_t tick = 0; tick < TICKS_CALM && unsettled(s) != NULL; tick++) {
