@@ -491,11 +491,12 @@ static bool conn_turn(struct conn *c)
     return more;
 }
 
-/* BUSY would end a MIGRATE between the copy of its keys and their deletion. */
+/* BUSY would end a MIGRATE between the copy of its keys and their deletion, and an UNSUBSCRIBE
+ * between two slices. */
 static bool waits_for_script(const struct conn *c)
 {
     const struct conn *caller = c->server->busy.caller;
-    return caller != NULL && (c == caller || c->is_mover);
+    return caller != NULL && (c == caller || c->is_mover || c->subscriber.is_leaving);
 }
 
 static void serve(struct conn *c)

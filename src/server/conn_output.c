@@ -27,17 +27,24 @@ void conn_note_output(struct conn *c)
     queue_push_back(&c->server->outgoing, &c->out_node);
 }
 
+/* What an UNSUBSCRIBE confirms is a reply, not messages that the client is too slow for. */
+static const struct output_limit *limit_of(const struct conn *c)
+{
+    const enum client_class kind = c->subscriber.is_leaving ? CLIENT_NORMAL : conn_class(c);
+    return &c->server->config.output_limits[kind];
+}
+
 /* Where the setting leaves it open, no one client takes more than all others together. */
 size_t conn_output_max(const struct conn *c)
 {
-    const uint64_t hard_bytes = c->server->config.output_limits[conn_class(c)].hard_bytes;
+    const uint64_t hard_bytes = limit_of(c)->hard_bytes;
     return MIN(hard_bytes > 0 ? hard_bytes : OUTLET_BYTES_HARD, client_memory_max(c));
 }
 
 void conn_check_output(struct conn *c)
 {
     struct server *s = c->server;
-    const struct output_limit *limit = &s->config.output_limits[conn_class(c)];
+    const struct output_limit *limit = limit_of(c);
     const size_t size = c->out.size + c->parked_bytes;
     if (limit->soft_bytes == 0 || size < limit->soft_bytes)
         c->soft_limit_since_us = 0;

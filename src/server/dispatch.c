@@ -738,8 +738,10 @@ enum dispatch dispatch_request(struct conn *c, const struct resp_request *r)
     if (is_http(r->args[0]))
         return refuse_http(&in);
     const enum dispatch outcome = dispatch_command(&in);
-    if (outcome == DISPATCH_TAKEN)
+    if (outcome == DISPATCH_TAKEN) {
+        c->subscriber.is_leaving = false;
         tracking_dispatched(c, in.info == NULL ? "" : in.info->name);
+    }
     return outcome;
 }
 

@@ -80,6 +80,7 @@ bool unsubscribe_slice(struct conn *c, const char *name)
         if (c->subscriber.counts[kind] <= SUBSCRIPTIONS_PER_TURN ||
             strcmp(name, unsubscribed_words[kind]) != 0)
             continue;
+        c->subscriber.is_leaving = true;
         struct buf pushes = {0};
         const struct reply reply = {.out = &pushes, .protocol = c->session.protocol};
         unsubscribe_oldest(c, &reply, (enum topic_kind)kind, SUBSCRIPTIONS_PER_TURN);

@@ -85,6 +85,7 @@ struct subscriber {
     struct queue subscriptions[TOPIC_KINDS]; /* struct subscription */
     uint32_t counts[TOPIC_KINDS];
     size_t bytes; /* of them and their topics' names */
+    bool is_leaving; /* its next request is an UNSUBSCRIBE of which slices are done */
 };
 
 void pubsub_init(struct pubsub *p);

@@ -3,6 +3,7 @@
 #include "test.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <unistd.h>
 #include "conn_world.h"
 #include "base/encode.h"
@@ -384,6 +385,43 @@ static void unsubscribe_and_reset_go_in_slices(void **state)
     assert_string_equal(received(w), "+RESET\r\n:0\r\n");
 }
 
+static void expect_to_have_left(struct world *w)
+{
+    for (int i = 0; i < 100; i++) {
+        turn(w);
+        assert_null(strstr(received(w), "-BUSY"));
+    }
+    assert_int_equal(w->server->stats.output_limit_closes, 0);
+    expect(w, "PING\r\n", "+PONG\r\n");
+}
+
+static void confirmations_in_slices_do_not_count_as_a_subscriber_s_output(void **state)
+{
+    struct world *w = *state;
+    w->server->config.output_limits[CLIENT_PUBSUB] = (struct output_limit){.hard_bytes = 1000};
+    const int room = 8192;
+    assert_int_equal(setsockopt(w->conn->stream.fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof(room)), 0);
+    begin_to_leave(w, "PUNSUBSCRIBE\r\n");
+    conns_flush(w->server);
+    expect_to_have_left(w);
+    expect(w, "SUBSCRIBE a\r\n", "*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n");
+    assert_int_equal(conn_output_max(w->conn), 1000);
+}
+
+static void a_busy_script_refuses_no_unsubscribe_that_has_begun(void **state)
+{
+    struct world *w = *state;
+    struct exec script = {.command = command_by_name(BYTES("eval"))};
+    int caller;
+    struct conn *const c = connect_one(w->server, &caller);
+    begin_to_leave(w, "PUNSUBSCRIBE\r\n");
+    w->server->busy = (struct busy){.caller = c, .script = &script};
+    conns_turn(w->server);
+    w->server->busy = (struct busy){0};
+    expect_to_have_left(w);
+    close(caller);
+}
+
 static void tell_of(struct world *w, uint64_t node, uint32_t name, uint64_t count)
 {
     const struct topic_news news = {TOPIC_CHANNEL, bytes_of(&name, sizeof(name)), node, count};
@@ -553,6 +591,8 @@ int main(void)
         TEST(many_subscriptions_of_a_closed_connection_end_in_slices),
         TEST(connections_that_close_together_share_a_slice),
         TEST(unsubscribe_and_reset_go_in_slices),
+        TEST(confirmations_in_slices_do_not_count_as_a_subscriber_s_output),
+        TEST(a_busy_script_refuses_no_unsubscribe_that_has_begun),
         TEST(many_counts_of_a_lost_node_end_in_slices),
         TEST(counts_are_the_clusters),
         TEST(messages_of_other_nodes_reach_subscribers_here),
