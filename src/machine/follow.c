@@ -155,7 +155,7 @@ static void begin(struct run *run, const struct bytes *args)
     take_text(f->user, args[3]);
     take_text(f->password, args[4]);
     snprintf(f->problem, sizeof(f->problem), "not connected yet");
-    f->run = keyspace_stamp(m->keyspace);
+    f->run = f->asked = keyspace_stamp(m->keyspace);
     store(m);
     keyspace_set_due(m->keyspace, DUE_IS_HIDDEN);
 }

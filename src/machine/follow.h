@@ -70,6 +70,7 @@ struct follow {
     char host[FOLLOW_HOST_MAX], user[FOLLOW_USER_MAX], password[FOLLOW_SECRET_MAX + 1];
     char problem[FOLLOW_PROBLEM_MAX]; /* empty: there is a connection */
     /* Hints, not in the row: */
+    uint64_t asked;       /* run, as the last REPLICAOF set it; 0: unknown */
     uint64_t reader_node; /* that sent the last batch; 0: unknown */
     bool has_backlog;     /* its reader had more */
     bool catches_up;      /* with the writes during the copy; until a PLACE or a short batch */

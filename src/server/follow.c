@@ -69,6 +69,7 @@ static void start(struct server *s)
     if (c == NULL)
         return;
     c->is_follower = true;
+    s->follower.asked = source->asked;
     resp_array(&told, CHILD_TLS_WORDS + 4);
     child_tell_tls(s, &told);
     child_tell(&told, s->shared_id);
@@ -105,11 +106,20 @@ static bool is_asked_anew(struct server *s)
     return true;
 }
 
+/* The reader is of an earlier REPLICAOF. It learns that only when its source speaks. */
+static bool is_outdated(struct server *s)
+{
+    const uint64_t asked = follow_source(s)->asked;
+    return asked != 0 && asked != s->follower.asked;
+}
+
 void follow_cron(struct server *s)
 {
     struct follower *f = &s->follower;
     if (s->shard != NULL)
         f->source = machine_follow(shard_machine(s->shard));
+    if (follows(s) && is_outdated(s))
+        child_end(s, &f->child);
     if (child_has_ended(s, &f->child) && should_run(s)) {
         plan_next(s);
         log_warn("follow", "the reader of the source ended, and is started again",

@@ -23,6 +23,7 @@ struct server;
 struct follower {
     const struct follow *source; /* the machine's; NULL: there is none yet */
     struct child child;
+    uint64_t asked;    /* of the source, when it was started */
     uint64_t next_us;  /* not before: the last one ended early */
     uint64_t pause_us; /* grows while nothing new comes */
     uint64_t offset, run; /* of the source, when the last one ended */

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import socket
 import subprocess
 import threading
 import time
@@ -165,6 +166,21 @@ def what_hinders_a_cluster_to_follow_is_told() -> None:
         wait_until(lambda: "more databases" in problem(), "no word of the databases")
         assert node.call("REPLICAOF", "NO", "ONE") == b"OK"
         assert node.call("SET", "a", 2) == b"OK"
+
+
+def a_silent_source_does_not_delay_the_next_replicaof() -> None:
+    """Its reader would wait for it for a minute."""
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *BACKLOG) as source, \
+            socket.create_server(("127.0.0.1", 0)) as silent:
+        cluster.form()
+        node = cluster.nodes[0]
+        silent.settimeout(20)
+        node.call("REPLICAOF", *silent.getsockname())
+        with silent.accept()[0]:
+            node.call("REPLICAOF", *silent.getsockname())
+            with silent.accept()[0]:
+                node.call("REPLICAOF", *source.address)
+                wait_until(lambda: is_connected(node), "the new source is not followed", 20)
 
 
 def a_stock_replica_comes_to_the_same_data() -> None:
@@ -368,6 +384,7 @@ def commands_that_are_too_much_only_together_are_followed() -> None:
 
 
 TESTS = [a_stock_replica_comes_to_the_same_data, what_hinders_a_cluster_to_follow_is_told,
+         a_silent_source_does_not_delay_the_next_replicaof,
          a_busy_source_does_not_drop_a_slow_copy, a_single_copy_leaves_no_writes_with_its_source,
          requests_that_the_leader_gives_up_are_sent_again, a_copy_and_its_backlog_outlast_hand_overs,
          a_cluster_follows_a_server_through_changes_of_its_leader, commands_that_are_too_much_only_together_are_followed]
