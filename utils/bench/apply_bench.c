@@ -3,7 +3,7 @@
  * requests. Reads are run between entries, as at a node that has confirmed its leader. Not part of
  * make check.
  *
- *   make utils/bench/apply_bench && utils/bench/apply_bench [keys] */
+ *   make utils/bench/apply_bench && utils/bench/apply_bench [keys [part of a line's name]] */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -37,6 +37,10 @@ static const struct workload {
     {"SADD", "SADD set% #", false},
     {"ZADD", "ZADD zset% . #", false},
     {"XADD", "XADD stream% * field $", false},
+    {"SADD, one large set", "SADD set member@", false},
+    {"ZADD, one large set", "ZADD zset . member@", false},
+    {"ZADD, its old members", "ZADD zset . member@", false},
+    {"ZADD, equal scores", "ZADD names 0 member@", false},
     {"GET", "GET string@", true},
     {"LRANGE of 100", "LRANGE list% 0 99", true},
     {"HGETALL of up to 100", "HGETALL hash%", true},
@@ -232,7 +236,8 @@ int main(int argc, char **argv)
         .exec_context = &b});
     printf("us of CPU a request        codec   apply\n");
     for (size_t i = 0; i < ARRAY_COUNT(workloads); i++)
-        measure(&b, &workloads[i]);
+        if (argc <= 2 || strstr(workloads[i].name, argv[2]) != NULL)
+            measure(&b, &workloads[i]);
 
     machine_free(b.machine);
     keyspace_close(b.keyspace);

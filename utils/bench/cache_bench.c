@@ -10,6 +10,7 @@
 #include "base/encode.h"
 #include "base/panic.h"
 #include "base/prng.h"
+#include "keyspace/meta.h"
 #include "keyspace/object.h"
 #include "bench.h"
 
@@ -105,6 +106,37 @@ static void bench_cache(struct kv *kv, size_t rows)
     cache_free(c);
 }
 
+/* The i-th row of a list, or of a sorted set whose members all have the same score. */
+static struct bytes item_row_key(uint8_t key[64], uint64_t i, bool is_list)
+{
+    item_key(key, 1, is_list ? SPACE_ELEMENT : SPACE_SCORE);
+    put_be64(key + ITEM_KEY_SUBKEY, is_list ? i : 0);
+    const size_t size = ITEM_KEY_SUBKEY + sizeof(uint64_t);
+    if (is_list)
+        return bytes_of(key, size);
+    const int more = snprintf((char *)key + size, 40, "member:%" PRIu64, i * 0x9e3779b97f4a7c15u);
+    return bytes_of(key, size + (size_t)more);
+}
+
+static void bench_items(struct kv *kv, size_t rows, bool is_list)
+{
+    struct cache *c = cache_new(kv, (size_t)4 << 30);
+    uint8_t key[64];
+    for (size_t i = 0; i < rows; i++)
+        cache_put(c, item_row_key(key, i, is_list), BYTES_NONE);
+    double start = cpu_s();
+    cache_sort(c, item_row_key(key, 0, is_list));
+    report(is_list ? "a list: sort for a walk" : "equal scores: sort for a walk", rows,
+           cpu_s() - start);
+    struct cache_cut *cut = cache_cut(c);
+    start = cpu_s();
+    for (struct kv_row row; cache_cut_next(cut, &row);)
+        ;
+    report("its cut (worker)", rows, cpu_s() - start);
+    cache_clean(c, cut);
+    cache_free(c);
+}
+
 static void set(struct keyspace *k, uint64_t n)
 {
     char name[40], value[VALUE_SIZE];
@@ -164,6 +196,8 @@ int main(int argc, char **argv)
     struct kv_mem_disk *disk = kv_mem_disk_new(1);
     struct kv *kv = open_state(disk);
     bench_cache(kv, rows);
+    bench_items(kv, rows, true);
+    bench_items(kv, rows, false);
     bench_objects(kv, rows);
     kv_close(kv);
     kv_mem_disk_free(disk);
