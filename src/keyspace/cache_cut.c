@@ -245,16 +245,14 @@ static void sort_cut(struct cache_cut *cut)
     cut->is_sorted = true;
     atomic_store(&cut->is_sorting, true);
     cut_order_init(&cut->order, cut->level.dirty_count);
-    const struct pile *dirty = &cut->level.dirty;
-    for (const struct pile_part *part = dirty->top; part != NULL; part = part->below)
-        for (size_t i = 0; i < pile_part_count(dirty, part); i++) {
-            const struct row *row = row_of(part->nodes[i]);
-            if (row_is_gone(row) || is_void_in_cut(cut, row))
-                continue;
-            cut_order_add(&cut->order, row);
-            cut->bytes += FILE_ROW_OVERHEAD + row->node.key_size;
-            cut->bytes += row->is_absent ? 0 : row->value_size;
-        }
+    for (struct pile_walk w = pile_walk(&cut->level.dirty); w.part != NULL;) {
+        const struct row *row = row_of(*pile_walk_next(&w));
+        if (row_is_gone(row) || is_void_in_cut(cut, row))
+            continue;
+        cut_order_add(&cut->order, row);
+        cut->bytes += FILE_ROW_OVERHEAD + row->node.key_size;
+        cut->bytes += row->is_absent ? 0 : row->value_size;
+    }
     cut_order_sort(&cut->order);
     atomic_store(&cut->is_sorting, false);
     cut->next = cut_order_next(&cut->order);

@@ -4,7 +4,6 @@
 
 #include <stdlib.h>
 
-#include "base/encode.h"
 #include "base/panic.h"
 
 #define PART_ROWS ((size_t)256) /* on average: sorted at once, so that it fits into L1 */
@@ -12,24 +11,27 @@
 #define SAMPLES 8               /* for each part: so no part gets much larger than others */
 #define ASKED_AHEAD 8           /* rows: they lie all over the memory */
 
-static const struct row *slot_row(uint64_t slot)
+struct cut_row {
+    __uint128_t head; /* the key's first bytes: most comparisons need no more */
+    const struct row *row;
+};
+
+static struct row *slot_row(uint64_t slot)
 {
     return row_of(table_node(&(struct table_slot){slot}));
 }
 
 static struct cut_row cut_row_of(const struct row *row)
 {
-    uint8_t head[16] = {0}; /* zeros behind a shorter key sort it before, or equal */
-    memcpy(head, row->key, MIN(sizeof(head), (size_t)row->node.key_size));
-    return (struct cut_row){{get_be64(head), get_be64(head + 8)}, row};
+    const __uint128_t high = key_head(row_key(row), 0);
+    return (struct cut_row){high << 64 | key_head(row_key(row), sizeof(uint64_t)), row};
 }
 
 static int compare(const void *a, const void *b)
 {
     const struct cut_row *x = a, *y = b;
-    for (int i = 0; i < 2; i++)
-        if (x->head[i] != y->head[i])
-            return x->head[i] < y->head[i] ? -1 : 1;
+    if (x->head != y->head)
+        return x->head < y->head ? -1 : 1;
     return bytes_compare(row_key(x->row), row_key(y->row));
 }
 
@@ -60,29 +62,41 @@ static struct cut_row *choose_bounds(const struct cut_order *o, size_t part_coun
     return samples;
 }
 
-/* How many of the bounds are not behind the row. */
-static uint64_t part_of(const struct cut_row *bounds, size_t bound_count, const struct row *row)
+static bool has_passed(const struct cut_row *it, const struct cut_row *bound)
 {
-    const struct cut_row it = cut_row_of(row);
-    size_t low = 0, high = bound_count;
-    while (low < high) {
-        const size_t middle = (low + high) / 2;
-        if (compare(&bounds[middle], &it) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    return bound->head == it->head ? compare(bound, it) <= 0 : bound->head < it->head;
+}
+
+/* No step is a branch that the processor would have to guess. */
+static size_t part_of(const struct cut_row *bounds, size_t part_count, const struct cut_row *it)
+{
+    size_t low = 0;
+    for (size_t span = part_count; span > 1; span -= span / 2)
+        low += has_passed(it, &bounds[low + span / 2 - 1]) * (span / 2);
     return low;
+}
+
+static bool is_in_part(const struct cut_row *bounds, size_t part_count, const struct cut_row *it,
+                       size_t part)
+{
+    return (part == 0 || has_passed(it, &bounds[part - 1])) &&
+           (part + 1 == part_count || !has_passed(it, &bounds[part]));
 }
 
 /* Notes the part of each row in its slot, and how many there are in each. */
 static void number(struct cut_order *o, size_t part_count, size_t *sizes)
 {
     struct cut_row *bounds = choose_bounds(o, part_count);
+    size_t part = 0;
+    bool is_run = false; /* of rows in one part, as a list or stream makes them */
     for (size_t i = 0; i < o->count; i++) {
         node_ask(&slot_row(o->slots[MIN(i + ASKED_AHEAD, o->count - 1)])->node);
-        const uint64_t part = part_of(bounds, part_count - 1, slot_row(o->slots[i]));
-        o->slots[i] |= part << TABLE_ADDRESS_BITS;
+        const struct cut_row it = cut_row_of(slot_row(o->slots[i]));
+        const size_t before = part;
+        if (!is_run || !is_in_part(bounds, part_count, &it, part))
+            part = part_of(bounds, part_count, &it);
+        is_run = part == before;
+        o->slots[i] |= (uint64_t)part << TABLE_ADDRESS_BITS;
         sizes[part]++;
     }
     free(bounds);
@@ -131,8 +145,8 @@ static void sort_part(struct cut_order *o)
         node_ask(&slot_row(slots[count])->node);
     o->part = xrealloc(o->part, count * sizeof(*o->part));
     for (size_t i = 0; i < count; i++)
-        o->part[i] = cut_row_of(slot_row(slots[i]));
-    qsort(o->part, count, sizeof(*o->part), compare);
+        o->part[i] = (struct sorted_item){.node = &slot_row(slots[i])->node};
+    key_sort(o->part, count, offsetof(struct row, key));
     o->part_count = count;
     o->next = 0;
     o->taken += count;
@@ -145,5 +159,5 @@ const struct row *cut_order_next(struct cut_order *o)
             return NULL;
         sort_part(o);
     }
-    return o->part[o->next++].row;
+    return row_of(o->part[o->next++].node);
 }

@@ -10,16 +10,12 @@
 #define KEYSPACE_CUT_ORDER_H
 
 #include "keyspace/cache_row.h"
-
-struct cut_row {
-    uint64_t head[2]; /* the key's first bytes: most comparisons need no more */
-    const struct row *row;
-};
+#include "keyspace/key_sort.h"
 
 struct cut_order {
     uint64_t *slots;
     size_t count, taken;  /* slots; and of them those that went into a part */
-    struct cut_row *part;
+    struct sorted_item *part;
     size_t part_count, next;
 };
 

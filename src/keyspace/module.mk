@@ -1,6 +1,6 @@
 noinst_LIBRARIES += libkeyspace.a
 libkeyspace_a_SOURCES = \
-	%D%/access.h %D%/access.c %D%/table.h %D%/table.c %D%/sorted.h %D%/sorted.c \
+	%D%/access.h %D%/access.c %D%/table.h %D%/table.c %D%/key_sort.h %D%/key_sort.c %D%/sorted.h %D%/sorted.c \
 	%D%/gaps.h %D%/gaps.c %D%/streaks.h %D%/streaks.c %D%/ranges.h %D%/ranges.c %D%/cache_range.c %D%/cache_reclaim.c %D%/cache_savepoint.c \
 	%D%/cache_view.c %D%/view.h %D%/view.c \
 	%D%/cache.h %D%/cache_row.h %D%/cache_rows.h %D%/cache.c %D%/cache_cut.c %D%/cache_cursor.c %D%/cache_image.c \
@@ -14,7 +14,7 @@ libkeyspace_a_SOURCES = \
 	%D%/grave_survey.h %D%/grave_survey.c
 
 KEYSPACE_TESTS = tests/unit/test_access tests/unit/test_table tests/unit/test_cut_order tests/unit/test_gaps tests/unit/test_cache tests/unit/test_reclaim tests/unit/test_deleted_rows tests/unit/test_keyspace tests/unit/test_object tests/unit/test_fences tests/unit/test_front tests/unit/test_key_sizes tests/unit/test_evict \
-	tests/unit/test_graveyard tests/unit/test_join tests/unit/test_streaks tests/fuzz/fuzz_object
+	tests/unit/test_graveyard tests/unit/test_join tests/unit/test_key_sort tests/unit/test_streaks tests/fuzz/fuzz_object
 check_PROGRAMS += $(KEYSPACE_TESTS)
 KEYSPACE_LIBS = libkeyspace.a libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
 
@@ -25,6 +25,10 @@ tests_unit_test_access_LDADD = $(KEYSPACE_LIBS)
 tests_unit_test_table_SOURCES = tests/unit/test_table.c tests/unit/test.h
 tests_unit_test_table_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_table_LDADD = $(KEYSPACE_LIBS)
+
+tests_unit_test_key_sort_SOURCES = tests/unit/test_key_sort.c tests/unit/test.h
+tests_unit_test_key_sort_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_key_sort_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_cut_order_SOURCES = tests/unit/test_cut_order.c tests/unit/test.h
 tests_unit_test_cut_order_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)

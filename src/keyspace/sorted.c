@@ -1,34 +1,17 @@
 /* sorted.c -- chunks of sorted pointers: see sorted.h. */
 
-#define _GNU_SOURCE /* qsort_r */
-
 #include "keyspace/sorted.h"
 
 #include <stdlib.h>
 
-#include "base/encode.h"
 #include "base/panic.h"
 
 #define FIRST_CAPACITY 8
 #define WALK_AHEAD 8 /* nodes that the memory brings meanwhile */
 #define TAKE_AHEAD 24 /* the same where there is less to do for each */
 #define INSERT_COST 8 /* in items that a merge moves */
-#define RADIX_MIN 32 /* fewer items are sorted by comparisons */
 #define PART_FIRST 8u /* nodes in the first part of a pile: many sets are small. It has 80 bytes, */
 #define PART_LAST 638u /* and the last ones 5120: sizes that the allocator has */
-
-static struct bytes key_of(const struct table_node *n, size_t key_offset)
-{
-    return bytes_of((const uint8_t *)n + key_offset, n->key_size);
-}
-
-static uint64_t head_of(struct bytes key, size_t common)
-{
-    uint8_t head[8] = {0};
-    if (key.size > common)
-        memcpy(head, bytes_data(key) + common, MIN(sizeof(head), key.size - common));
-    return get_be64(head);
-}
 
 /* < 0: item comes before key, whose head is given. */
 static int compare_to(const struct sorted_item *item, uint64_t head, struct bytes key,
@@ -36,7 +19,7 @@ static int compare_to(const struct sorted_item *item, uint64_t head, struct byte
 {
     if (item->head != head)
         return item->head < head ? -1 : 1;
-    return bytes_compare(key_of(item->node, key_offset), key);
+    return bytes_compare(node_key(item->node, key_offset), key);
 }
 
 void sorted_clear(struct sorted *s)
@@ -125,19 +108,10 @@ void pile_remove_if(struct pile *p, bool (*goes)(struct table_node *n))
 
 /* --- sorting ---------------------------------------------------------------------------------- */
 
-static int compare(const void *a, const void *b, void *context)
-{
-    const struct sorted_item *x = a, *y = b;
-    const size_t *key_offset = context;
-    if (x->head != y->head) /* without a look at either row */
-        return x->head < y->head ? -1 : 1;
-    return compare_to(x, y->head, key_of(y->node, *key_offset), *key_offset);
-}
-
 static bool is_rising(const struct sorted_item *items, size_t count, size_t key_offset)
 {
     for (size_t i = 1; i < count; i++)
-        if (compare(&items[i - 1], &items[i], &key_offset) >= 0)
+        if (!item_is_before(&items[i - 1], &items[i], key_offset))
             return false;
     return true;
 }
@@ -156,49 +130,9 @@ static struct sorted_item *take_all(struct sorted *s, size_t *count, size_t key_
     for (size_t i = 0; i < *count; i++) {
         if (i + TAKE_AHEAD < *count)
             node_ask(items[i + TAKE_AHEAD].node);
-        items[i].head = head_of(key_of(items[i].node, key_offset), s->common);
+        items[i].head = key_head(node_key(items[i].node, key_offset), s->common);
     }
     return items;
-}
-
-static void sort_few(struct sorted_item *items, size_t count, size_t key_offset)
-{
-    for (size_t i = 1; i < count; i++) {
-        const struct sorted_item item = items[i];
-        size_t at = i;
-        for (; at > 0 && compare(&item, &items[at - 1], &key_offset) < 0; at--)
-            items[at] = items[at - 1];
-        items[at] = item;
-    }
-}
-
-/* A radix sort by one byte of the heads after the other, the highest first. spare: as large. */
-static void sort_by_heads(struct sorted_item *items, struct sorted_item *spare, size_t count,
-                          size_t key_offset)
-{
-    uint64_t differ = 0;
-    for (size_t i = 1; i < count; i++)
-        differ |= items[i].head ^ items[0].head;
-    if (differ == 0) {
-        qsort_r(items, count, sizeof(*items), compare, &key_offset);
-        return;
-    }
-    if (count < RADIX_MIN) {
-        sort_few(items, count, key_offset);
-        return;
-    }
-    const int shift = MAX(0, 56 - __builtin_clzll(differ));
-    size_t ends[UINT8_MAX + 2] = {0};
-    for (size_t i = 0; i < count; i++)
-        ends[(uint8_t)(items[i].head >> shift) + 1]++;
-    for (size_t digit = 0; digit <= UINT8_MAX; digit++)
-        ends[digit + 1] += ends[digit];
-    for (size_t i = 0; i < count; i++)
-        spare[ends[(uint8_t)(items[i].head >> shift)]++] = items[i];
-    memcpy(items, spare, count * sizeof(*items));
-    for (size_t digit = 0, from = 0; digit <= UINT8_MAX; from = ends[digit++])
-        if (ends[digit] - from > 1)
-            sort_by_heads(items + from, spare, ends[digit] - from, key_offset);
 }
 
 /* The nodes of the pile by key. What was added in order, either way, is taken as it comes: pushes
@@ -215,9 +149,7 @@ static struct sorted_item *sort(struct sorted *s, size_t *count, size_t key_offs
     }
     if (is_rising(items, *count, key_offset))
         return items;
-    struct sorted_item *spare = xmalloc(*count * sizeof(*spare));
-    sort_by_heads(items, spare, *count, key_offset);
-    free(spare);
+    key_sort(items, *count, key_offset);
     s->is_scattered = true;
     return items;
 }
@@ -287,7 +219,7 @@ static struct sorted_chunk *split_chunk(struct sorted *s, size_t chunk, size_t *
 
 static void insert(struct sorted *s, struct sorted_item item, size_t key_offset)
 {
-    const struct bytes key = key_of(item.node, key_offset);
+    const struct bytes key = node_key(item.node, key_offset);
     if (s->chunk_count == 0)
         add_chunk(s, 0, FIRST_CAPACITY);
     const size_t at = chunk_of(s, item.head, key, key_offset);
@@ -308,10 +240,10 @@ static bool add_at_an_end(struct sorted *s, const struct sorted_item *items, siz
                           size_t key_offset)
 {
     size_t at = s->chunk_count;
-    if (at > 0 && compare(&items[count - 1], &s->chunks[0]->items[0], &key_offset) < 0)
+    if (at > 0 && item_is_before(&items[count - 1], &s->chunks[0]->items[0], key_offset))
         at = 0;
     const struct sorted_chunk *last = at > 0 ? s->chunks[at - 1] : NULL;
-    if (last != NULL && compare(&last->items[last->count - 1], &items[0], &key_offset) > 0)
+    if (last != NULL && item_is_before(&items[0], &last->items[last->count - 1], key_offset))
         return false;
     for (size_t done = 0; done < count; done += SORTED_CHUNK) {
         const uint32_t size = (uint32_t)MIN(count - done, SORTED_CHUNK);
@@ -341,7 +273,7 @@ static void merge(struct sorted *s, const struct sorted_item *items, size_t coun
     s->chunk_count = s->chunk_capacity = 0;
     for (size_t i = 0; i < old_count; i++) {
         for (uint32_t slot = 0; slot < old[i]->count; slot++) {
-            while (done < count && compare(&items[done], &old[i]->items[slot], &key_offset) < 0)
+            while (done < count && item_is_before(&items[done], &old[i]->items[slot], key_offset))
                 append(s, items[done++]);
             append(s, old[i]->items[slot]);
         }
@@ -384,7 +316,7 @@ struct sorted_position sorted_seek(const struct sorted *s, struct bytes key, siz
 {
     if (s->chunk_count == 0)
         return (struct sorted_position){0, 0};
-    const uint64_t head = head_of(key, s->common);
+    const uint64_t head = key_head(key, s->common);
     const size_t chunk = chunk_of(s, head, key, key_offset);
     const size_t slot = slot_of(s->chunks[chunk], head, key, key_offset);
     if (slot == s->chunks[chunk]->count)

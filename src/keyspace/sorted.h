@@ -14,14 +14,9 @@
 #ifndef KEYSPACE_SORTED_H
 #define KEYSPACE_SORTED_H
 
-#include "keyspace/table.h"
+#include "keyspace/key_sort.h"
 
 #define SORTED_CHUNK 256
-
-struct sorted_item {
-    uint64_t head; /* of the key, behind what all have in common; zeros behind its end */
-    struct table_node *node;
-};
 
 struct sorted_chunk {
     uint32_t count, capacity; /* the only chunk of a small set is small */

@@ -29,8 +29,8 @@ static void shuffle(struct row **rows, size_t count)
     }
 }
 
-/* Keys that rise with i: format has one number. */
-static void check_order(const char *format, size_t count)
+/* Keys that rise with i: format has one number. The first ones are shuffled. */
+static void check_order(const char *format, size_t count, size_t shuffled)
 {
     struct row **rows = xcalloc(count + 1, sizeof(*rows));
     struct row **by_key = xcalloc(count + 1, sizeof(*by_key));
@@ -41,7 +41,7 @@ static void check_order(const char *format, size_t count)
         snprintf(key, sizeof(key), format, i);
         rows[i] = by_key[i] = row_new(key);
     }
-    shuffle(rows, count);
+    shuffle(rows, shuffled);
     for (size_t i = 0; i < count; i++)
         cut_order_add(&order, rows[i]);
     cut_order_sort(&order);
@@ -61,9 +61,10 @@ static void rows_come_by_key(void **state)
     (void)state;
     static const size_t counts[] = {0, 1, 2, 255, 256, 257, 511, 512, 513, 5000, 100000};
     for (size_t i = 0; i < ARRAY_COUNT(counts); i++) {
-        check_order("%08zu", counts[i]);
-        check_order("what all of them begin with %08zu", counts[i]);
-        check_order("%08zu and what they end with", counts[i]);
+        check_order("%08zu", counts[i], counts[i]);
+        check_order("what all of them begin with %08zu", counts[i], counts[i]);
+        check_order("%08zu and what they end with", counts[i], counts[i]);
+        check_order("some come in order, as those of a list %08zu", counts[i], counts[i] / 3);
     }
 }
 
