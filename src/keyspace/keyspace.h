@@ -191,6 +191,8 @@ uint32_t keyspace_ask(struct keyspace *k, uint32_t db, struct bytes name);
  * see, it has no row of its own. */
 bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double *score,
                           uint32_t *asked);
+/* And from a member of a sorted set, whose row has come, on to the row of the score that it has. */
+bool keyspace_ask_old_score(struct keyspace *k, struct bytes member, uint32_t *asked);
 
 /* Told the rows that the store may have and memory does not, before they are needed. Borrowed. */
 struct missing_rows {

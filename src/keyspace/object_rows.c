@@ -38,12 +38,13 @@ struct bytes rows_key(struct object *o, uint8_t space, struct bytes subkey)
     return key_in(o->keyspace, o->version, space, subkey);
 }
 
-static void ask_for_score(struct keyspace *k, uint64_t version, double score, struct bytes member)
+static uint32_t ask_for_score(struct keyspace *k, uint64_t version, uint64_t order,
+                              struct bytes member)
 {
     buf_reset(&k->scratch);
-    buf_append_be64(&k->scratch, score_to_order(score));
+    buf_append_be64(&k->scratch, order);
     buf_append_bytes(&k->scratch, member);
-    cache_ask(k->cache, key_in(k, version, SPACE_SCORE, buf_bytes(&k->scratch)));
+    return cache_ask(k->cache, key_in(k, version, SPACE_SCORE, buf_bytes(&k->scratch)));
 }
 
 static bool guess_meta(struct keyspace *k, uint32_t asked, struct meta *meta)
@@ -67,8 +68,18 @@ bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double
         return false;
     const uint8_t space = meta.type == TYPE_HASH ? SPACE_FIELD : SPACE_MEMBER;
     if (meta.type == TYPE_ZSET && score != NULL)
-        ask_for_score(k, meta.version, *score, element);
+        ask_for_score(k, meta.version, score_to_order(*score), element);
     *asked = cache_ask(k->cache, key_in(k, meta.version, space, element));
+    return true;
+}
+
+bool keyspace_ask_old_score(struct keyspace *k, struct bytes member, uint32_t *asked)
+{
+    struct bytes key, score;
+    if (!cache_guess(k->cache, *asked, &key, &score) || key.size < ITEM_KEY_SUBKEY ||
+        score.size != SCORE_SIZE)
+        return false;
+    *asked = ask_for_score(k, get_be64(bytes_data(key) + 1), get_be64(score.data), member);
     return true;
 }
 

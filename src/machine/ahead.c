@@ -3,7 +3,7 @@
  * A million keys lie all over the memory. A look-up waits for two lines of it, one after the other:
  * most of what a SET costs in apply. The lines of many requests come in little more time than those
  * of one. First those of the keys; then, as far as they are large sets, hashes and sorted sets,
- * those of the elements that the requests name. */
+ * those of the elements that the requests name; then those of the scores that these had. */
 
 #include "machine/machine_internal.h"
 
@@ -125,9 +125,21 @@ static void ask_for_elements(struct machine *m, struct asked *asked)
             keyspace_ask_element(m->keyspace, e->name, e->has_score ? &e->score : NULL,
                                  &asked->rows[i])) {
             asked->requests[asked->count] = asked->requests[i];
+            asked->elements[asked->count] = *e;
             asked->rows[asked->count++] = asked->rows[i];
         }
     }
+}
+
+/* A new score deletes the row of the old one, which need not come from the disk for that. */
+static void ask_for_old_scores(struct machine *m, struct asked *asked)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < asked->count; i++)
+        if (asked->elements[i].has_score &&
+            keyspace_ask_old_score(m->keyspace, asked->elements[i].name, &asked->rows[i]))
+            asked->rows[count++] = asked->rows[i];
+    cache_ask_rows(keyspace_cache(m->keyspace), asked->rows, count);
 }
 
 uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *missing)
@@ -152,6 +164,7 @@ uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *
     note_walks(m, &asked);
     ask_for_elements(m, &asked);
     ask_for_rows(m, &asked);
+    ask_for_old_scores(m, &asked);
     arena_reset(&m->arena);
     *missing = asked.missing;
     return seen;
