@@ -8,8 +8,8 @@
 
 #include "base/panic.h"
 
-#define RADIX_MIN 32  /* fewer items are sorted by comparisons */
-#define TIES_MAX 3    /* within each other; each may take 16 KiB of stack, and a pass over keys */
+#define RADIX_MIN 32 /* fewer items are sorted by comparisons */
+#define TIES_MAX 3   /* within each other; each may take 16 KiB of stack, and a pass over keys */
 #define ASKED_AHEAD 16
 
 struct sorting {
