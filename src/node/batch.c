@@ -246,13 +246,18 @@ static uint32_t expected_arrivals(struct linger *l, const struct batch *answered
     return UINT32_MAX;
 }
 
+static uint32_t demand(const struct batch *b)
+{
+    return b == NULL ? 0 : b->count + b->sharers;
+}
+
 void linger_begin(struct linger *l, const struct batch *answered, const struct batch *next,
                   uint64_t now_us, uint32_t times)
 {
-    if (answered->count < LINGER_FEW)
+    if (demand(answered) < LINGER_FEW)
         return;
     const uint64_t round_us = now_us - MIN(now_us, answered->sealed_us);
-    const uint32_t expected = answered->count + (next == NULL ? 0 : next->count);
+    const uint32_t expected = demand(answered) + demand(next);
     l->since_us = now_us;
     l->until_us = now_us + MIN(LINGER_US_MAX, times * round_us);
     l->count = expected - expected / LINGER_ABSENT;
@@ -269,5 +274,5 @@ void linger_end(struct linger *l, const struct batch *next, uint64_t now_us)
 
 bool lingers(const struct linger *l, const struct batch *next, uint64_t now_us)
 {
-    return now_us < l->until_us && next->count < l->count && next->arrivals < l->arrivals;
+    return now_us < l->until_us && demand(next) < l->count && next->arrivals < l->arrivals;
 }

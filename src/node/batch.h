@@ -69,6 +69,7 @@ struct batch {
     uint64_t index;             /* run when so much is applied */
     uint64_t clock_ms;          /* judged by */
     uint64_t first_id, last_id; /* asked by these read ids; 0 = not yet */
+    uint32_t sharers;           /* clients that wait for the read of another one */
     uint32_t late;              /* the first so many were told that their time is over */
     uint32_t asked;             /* and of so many the keys are on their way to the processor */
     uint32_t missing;           /* a bit for each of these, from the next on: it may lack rows */

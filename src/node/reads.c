@@ -57,6 +57,14 @@ uint64_t shard_read_batch(const struct shard *s)
     return s->read_batches + 1;
 }
 
+void shard_share_read(struct shard *s, const void *owner)
+{
+    if (s->read_open == NULL)
+        return;
+    s->read_open->sharers++;
+    batch_count_arrival(s->read_open, owner, s->now_us);
+}
+
 /* --- rounds ----------------------------------------------------------------------------------- */
 
 static void make_ready(struct shard *s, struct batch *b, uint64_t index, uint64_t clock_ms)

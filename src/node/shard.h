@@ -138,6 +138,8 @@ bool shard_has_read_room(const struct shard *s); /* for shard_read() */
 /* Which batch shard_read() adds to: what is asked of the leader for one of its reads, and has come
  * before the number changes, holds for all. Never 0. */
 uint64_t shard_read_batch(const struct shard *s);
+/* One more client waits for a read of that batch. It counts among those whom rounds wait for. */
+void shard_share_read(struct shard *s, const void *owner);
 /* What this node has applied is all that was acknowledged anywhere before now, and needs nobody's
  * word for it (lease.h). */
 bool shard_is_current(const struct shard *s);

@@ -51,6 +51,8 @@ bool confirm_ask(struct server *s, struct confirm *c)
     struct confirm_read *read = read_open(s);
     if (read == NULL)
         read = read_new(s);
+    else
+        shard_share_read(s->shard, c);
     if (read == NULL)
         return false;
     c->read = read;

@@ -176,6 +176,12 @@ uint64_t shard_read_batch(const struct shard *s)
     return fake.read_batch;
 }
 
+void shard_share_read(struct shard *s, const void *owner)
+{
+    (void)s, (void)owner;
+    fake.sharers++;
+}
+
 bool shard_is_current(const struct shard *s)
 {
     (void)s;

@@ -23,6 +23,7 @@ struct fake_shard {
     size_t count;
     size_t room;            /* calls that are still taken */
     uint64_t read_batch;    /* all reads are of one while it stays */
+    uint64_t sharers;       /* calls of shard_share_read() */
     bool is_current;
     uint32_t missing_rows;  /* of each request */
     bool walks_sleep;

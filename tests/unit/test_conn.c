@@ -522,6 +522,7 @@ static void clients_share_a_question(void **state)
     assert_int_equal(send(other, "CLIENT GETNAME\r\n", 16, 0), 16);
     turn(w);
     assert_int_equal(fake.count, 1);
+    assert_int_equal(fake.sharers, 1);
     fake.read_batch++; /* it is on its way */
     struct conn *third = connect_one(w->server, &late);
     assert_int_equal(send(late, "CLIENT GETNAME\r\n", 16, 0), 16);

@@ -370,6 +370,51 @@ static void one_round_at_a_time_collects_the_next(void **state)
     sw_clear(&w);
 }
 
+/* So many more clients share the open read. Whether a round is asked for then. */
+static bool is_asked_with(struct sw_world *w, int sharers)
+{
+    for (int i = 0; i < sharers; i++)
+        shard_share_read(w->shard, NULL);
+    sw_turn(w);
+    sw_receive(w, 100);
+    return w->read_count == 1;
+}
+
+static void answer_slowly(struct sw_world *w)
+{
+    w->now_us += 100;
+    sw_answer(w, SW_OK);
+    sw_turn(w);
+}
+
+static void a_round_waits_for_those_who_shared_a_read(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    sw_init(&w, 1 << 20, 64);
+    struct sw_request r[3] = {0};
+    sw_lead(&w);
+    sw_read(&w, &r[0], "DBSIZE");
+    assert_true(is_asked_with(&w, 7));
+    answer_slowly(&w);
+
+    sw_read(&w, &r[1], "DBSIZE");
+    assert_false(is_asked_with(&w, 6));
+    assert_true(is_asked_with(&w, 1));
+    answer_slowly(&w);
+
+    sw_read(&w, &r[2], "DBSIZE");
+    assert_false(is_asked_with(&w, 0));
+    w.now_us += 200; /* the others do not come */
+    assert_true(is_asked_with(&w, 0));
+    answer_slowly(&w);
+    for (int i = 0; i < 3; i++) {
+        assert_string_equal(sw_reply(&r[i]), ":0\r\n");
+        sw_request_clear(&r[i]);
+    }
+    sw_clear(&w);
+}
+
 static void a_read_asks_again_and_ends_for_certain(void **state)
 {
     (void)state;
@@ -935,6 +980,7 @@ int main(void)
         cmocka_unit_test(full_mailboxes_lose_nothing),
         cmocka_unit_test(a_read_waits_for_its_index),
         cmocka_unit_test(one_round_at_a_time_collects_the_next),
+        cmocka_unit_test(a_round_waits_for_those_who_shared_a_read),
         cmocka_unit_test(a_read_asks_again_and_ends_for_certain),
         cmocka_unit_test(a_lease_answers_reads_without_a_round),
         cmocka_unit_test(a_read_of_a_due_key_waits_for_the_log),
