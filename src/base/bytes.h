@@ -72,6 +72,14 @@ static inline bool bytes_has_prefix(struct bytes b, struct bytes prefix)
     return b.size >= prefix.size && bytes_equal(bytes_of(b.data, prefix.size), prefix);
 }
 
+static inline size_t bytes_common_prefix_size(struct bytes a, struct bytes b)
+{
+    size_t size = 0;
+    while (size < MIN(a.size, b.size) && bytes_data(a)[size] == bytes_data(b)[size])
+        size++;
+    return size;
+}
+
 /* The bytes from position from on; empty when from is at or behind the end. */
 static inline struct bytes bytes_from(struct bytes b, size_t from)
 {

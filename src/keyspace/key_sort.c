@@ -50,12 +50,8 @@ static size_t common_bytes(const struct sorting *s, const struct sorted_item *it
     struct bytes common = key_at(s, items, count, 0);
     for (size_t i = 1; i < count; i++) {
         const struct bytes key = key_at(s, items, count, i);
-        common.size = MIN(common.size, key.size);
-        if (memcmp(common.data, key.data, common.size) == 0)
-            continue;
-        common.size = 0;
-        while (bytes_data(common)[common.size] == bytes_data(key)[common.size])
-            common.size++;
+        if (!bytes_has_prefix(key, common)) /* seldom; this test is the quicker one */
+            common.size = bytes_common_prefix_size(common, key);
     }
     return common.size;
 }

@@ -271,10 +271,7 @@ static uint64_t find_split(struct object *o, struct bytes lower, uint64_t count,
     for (; split == 0 && index < count && object_next(&cursor, &subkey, &nothing); index++) {
         if (index >= count / 2) {
             const struct bytes before = buf_bytes(bound);
-            size_t common = 0;
-            while (common < MIN(before.size, subkey.size) &&
-                   bytes_data(before)[common] == bytes_data(subkey)[common])
-                common++;
+            const size_t common = bytes_common_prefix_size(before, subkey);
             CHECK(common < subkey.size); /* it is behind the one before */
             if (common < bound_max) {
                 split = index;

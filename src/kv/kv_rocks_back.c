@@ -22,9 +22,7 @@ static uint64_t number_at(struct bytes key, size_t at)
 
 void rocks_back_guess(struct bytes earlier, struct bytes key, uint32_t times, struct buf *guess)
 {
-    size_t same = 0;
-    while (same < MIN(earlier.size, key.size) && bytes_data(earlier)[same] == bytes_data(key)[same])
-        same++;
+    const size_t same = bytes_common_prefix_size(earlier, key);
     const size_t at = same > CARRY_BYTES ? same - CARRY_BYTES : 0;
     const uint64_t end = number_at(key, at), span = number_at(earlier, at) - end;
     buf_append(guess, key.data, at);
