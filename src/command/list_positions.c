@@ -6,6 +6,7 @@
 #include "command/forms.h"
 #include "command/list.h"
 #include "command/room.h"
+#include "keyspace/object_run.h"
 #include "keyspace/object_span.h"
 
 #define MIDDLE ((uint64_t)1 << 63)
@@ -167,13 +168,18 @@ static void extend(struct ends *e, enum list_end end)
         e->last = e->regular ? e->last + LIST_STEP : (e->last | inner) + 1;
 }
 
-/* The place of the next push at this end. */
+/* The places of the next pushes at this end, once for a run of them. */
 static void ask_for_next(struct object *list, struct ends e, enum list_end end)
 {
-    uint8_t key[sizeof(uint64_t)];
-    extend(&e, end);
-    put_be64(key, end == LIST_LEFT ? e.first : e.last);
-    object_ask(list, SPACE_ELEMENT, bytes_of(key, sizeof(key)));
+    if (object_is_packed(list) || object_count(list) % OBJECT_RUN_MAX != 0)
+        return;
+    for (int i = 0; i < OBJECT_RUN_MAX; i++) {
+        uint8_t key[sizeof(uint64_t)];
+        extend(&e, end);
+        put_be64(key, end == LIST_LEFT ? e.first : e.last);
+        object_ask(list, SPACE_ELEMENT, bytes_of(key, sizeof(key)));
+    }
+    object_bring(list);
 }
 
 void list_push(struct exec *x, struct object *list, enum list_end end, struct bytes value)

@@ -316,6 +316,7 @@ static void store_members(struct exec *x, struct object_cursor *cursor, struct o
         while (object_next(cursor, &member, &nothing) &&
                object_run_add(&run, to, SPACE_MEMBER, member))
             ;
+        object_bring(to);
         for (uint32_t i = 0; i < run.count && !room_is_over(x); i++)
             add_member(x, to, object_run_at(&run, i));
     } while (run.count == OBJECT_RUN_MAX && !room_is_over(x));

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
+#include "base/prefetch.h"
 #include "command/acl_user.h"
 #include "command/list.h"
 #include "command/long_read.h"
@@ -370,10 +371,11 @@ static void reply_result(struct exec *x, struct sorting *s)
 
 static void push_result(struct exec *x, struct sorting *s, struct object *list)
 {
-    const uint64_t ahead = 8; /* once sorted, the values lie all over the memory */
+    const uint64_t ahead = 16; /* once sorted, the values lie all over the memory */
     for (uint64_t i = s->from; i < s->to && !room_is_over(x); i++) {
-        if (i + ahead < s->to)
-            __builtin_prefetch(s->at[i + ahead].value.data);
+        if ((i - s->from) % ahead == 0)
+            for (uint64_t j = i; j < MIN(i + ahead, s->to); j++)
+                prefetch(s->at[j].value.data);
         if (s->get_count == 0)
             list_push(x, list, LIST_RIGHT, s->at[i].value);
         for (uint32_t j = 0; j < s->get_count; j++) {

@@ -10,6 +10,7 @@
 #include "command/room.h"
 #include "command/settings.h"
 #include "command/stream.h"
+#include "keyspace/object_run.h"
 
 #define ID_TEXT_MAX 127 /* longer ones are none, in Redis */
 
@@ -471,6 +472,19 @@ static void count_in_node(struct exec *x, struct stream *s, struct stream_id id,
 
 /* --- entries ---------------------------------------------------------------------------------- */
 
+/* The entries of a batch share their millisecond, so a second one tells of more to come. */
+static void ask_for_next(struct stream *s, struct stream_id id)
+{
+    if (id.seq % OBJECT_RUN_MAX != 1)
+        return;
+    for (int i = 0; i < OBJECT_RUN_MAX; i++) {
+        uint8_t key[STREAM_ID_SIZE];
+        id.seq++;
+        object_ask(&s->object, SPACE_ENTRY, stream_id_encode(id, key));
+    }
+    object_bring(&s->object);
+}
+
 void stream_append(struct exec *x, struct stream *s, struct stream_id id, uint32_t first)
 {
     CHECK(stream_id_compare(id, s->last) > 0);
@@ -486,8 +500,7 @@ void stream_append(struct exec *x, struct stream *s, struct stream_id id, uint32
         s->first = id;
     s->last = id;
     s->added++;
-    const struct stream_id next = {id.ms, id.seq + 1}; /* of the next XADD in this batch, likely */
-    object_ask(&s->object, SPACE_ENTRY, stream_id_encode(next, key));
+    ask_for_next(s, id);
 }
 
 void stream_find_first(struct stream *s, struct stream_id id)

@@ -7,10 +7,12 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/prefetch.h"
 #include "command/room.h"
 #include "command/sources.h"
 #include "command/table.h"
 #include "command/zset.h"
+#include "keyspace/object_run.h"
 
 enum aggregate { SUM, LEAST, GREATEST, COUNT }; /* COUNT: SUM, with 1 for each score */
 
@@ -277,14 +279,21 @@ static void reply_combined(struct exec *x, enum combination combination)
 }
 
 /* The members lie all over the memory, and so do the places of their rows. */
+static void ask_for_run(const struct result *r, size_t from, struct object *to)
+{
+    const size_t end = MIN(from + OBJECT_RUN_MAX, r->count);
+    for (size_t i = from; i < end; i++)
+        prefetch(r->at[i].member.data);
+    for (size_t i = from; i < end; i++)
+        zset_ask(to, r->at[i].member, r->at[i].score);
+    object_bring(to);
+}
+
 static void put_result(struct exec *x, const struct result *r, struct object *to)
 {
-    const size_t ahead = 8;
     for (size_t i = 0; i < r->count && !room_is_over(x); i++) {
-        if (i + 2 * ahead < r->count)
-            __builtin_prefetch(r->at[i + 2 * ahead].member.data);
-        if (i + ahead < r->count)
-            zset_ask(to, r->at[i + ahead].member, r->at[i + ahead].score);
+        if (i % OBJECT_RUN_MAX == 0)
+            ask_for_run(r, i, to);
         zset_put(x, to, r->at[i].member, r->at[i].score);
     }
 }

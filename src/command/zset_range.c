@@ -464,6 +464,7 @@ static void put_walked(struct exec *x, struct zset_walk *w, uint64_t count, stru
             fits = object_run_add(&run, to, SPACE_SCORE, w->subkey) && !x->in_script &&
                    run.text.size < OBJECT_RUN_BYTES;
         }
+        object_bring(to);
         for (uint32_t i = 0; i < run.count && !room_is_over(x); i++) {
             const struct bytes subkey = object_run_at(&run, i);
             zset_put(x, to, bytes_from(subkey, sizeof(uint64_t)), zset_stored_score(subkey));
@@ -545,6 +546,7 @@ static void delete_range(struct object *zset, const struct zset_range *range)
         object_run_reset(&run);
         while (zset_walk_next(&w) && add_to_run(&run, &w))
             ;
+        object_bring(zset);
         for (uint32_t i = 0; i < run.count; i++)
             object_del_scored(zset, object_run_at(&run, i));
     } while (run.count == OBJECT_RUN_MAX);

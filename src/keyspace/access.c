@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
+#include "base/prefetch.h"
 
 #define LINE_BITS_MIN 14
 #define LINE_BITS_MAX 20
@@ -12,7 +13,7 @@
 #define WAYS 7
 #define COUNTER_MAX 255
 #define USES_MAX 512 /* two to each page of the lines */
-#define ASKED_AHEAD 8
+#define ASKED_AHEAD 32
 /* A tag has the bits of a mixed key below those of the smallest table's line. So line and tag tell
  * the key's line in a table of any size. */
 #define TAG_SHIFT (32 - LINE_BITS_MIN)
@@ -229,8 +230,9 @@ static void settle(struct access *a)
 {
     for (size_t i = 0; i < a->use_count; i++) {
         const struct use *use = &a->uses[i];
-        if (i + ASKED_AHEAD < a->use_count)
-            __builtin_prefetch(line_of(a, use[ASKED_AHEAD].key));
+        if (i % ASKED_AHEAD == 0)
+            for (size_t j = i; j < MIN(i + ASKED_AHEAD, a->use_count); j++)
+                prefetch(line_of(a, a->uses[j].key));
         if (use->now_s == DELETED)
             forget(a, use->key);
         else

@@ -268,16 +268,17 @@ bool cache_glance(struct cache *c, struct bytes key, struct bytes *value)
     return is_there;
 }
 
-uint32_t cache_ask(const struct cache *c, struct bytes key)
+uint32_t cache_ask(struct cache *c, struct bytes key)
 {
-    const uint32_t hash = table_hash(key);
-    table_ask(&c->table, hash);
-    return hash;
+    if (c->asked_count == ARRAY_COUNT(c->asked))
+        cache_bring(c);
+    return c->asked[c->asked_count++] = table_hash(key);
 }
 
-void cache_ask_rows(const struct cache *c, const uint32_t *asked, size_t count)
+void cache_bring(struct cache *c)
 {
-    table_ask_items(&c->table, asked, count);
+    table_ask_items(&c->table, c->asked, c->asked_count);
+    c->asked_count = 0;
 }
 
 bool cache_guess(const struct cache *c, uint32_t asked, struct bytes *key, struct bytes *value)

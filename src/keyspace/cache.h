@@ -63,10 +63,10 @@ bool cache_glance(struct cache *c, struct bytes key, struct bytes *value);
 void cache_end_streaks(struct cache *c);
 
 /* For several rows that are about to be looked for, so that the memory brings them side by side
- * (table.h): cache_ask() of each, then cache_ask_rows() of what it returned. Hints: they read
- * nothing from the store and change nothing. */
-uint32_t cache_ask(const struct cache *c, struct bytes key);
-void cache_ask_rows(const struct cache *c, const uint32_t *asked, size_t count); /* up to 256 */
+ * (table.h): cache_ask() of each, then cache_bring(). Hints: they read nothing from the store and
+ * change no row. */
+uint32_t cache_ask(struct cache *c, struct bytes key);
+void cache_bring(struct cache *c);
 /* Most likely the row that was asked for, once it has come; for further hints alone. */
 bool cache_guess(const struct cache *c, uint32_t asked, struct bytes *key, struct bytes *value);
 

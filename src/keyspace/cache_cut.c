@@ -168,16 +168,16 @@ void level_group_rows(struct level *l)
         return;
     take_ungrouped(l, rows);
     l->ungrouped = 0;
-    for (uint32_t i = 0; i < count; i++) {
+    nodes_ask(rows, count);
+    for (uint32_t i = 0; i < count; i++)
         hashes[i] = table_hash(group_prefix(row_key(row_of(rows[i]))));
-        table_ask(&l->groups, hashes[i]);
-    }
     table_ask_items(&l->groups, hashes, count);
     for (uint32_t i = 0; i < count; i++) {
         const struct bytes prefix = group_prefix(row_key(row_of(rows[i])));
         groups[i] = level_need_group(l, prefix, hashes[i]);
-        sorted_ask(&groups[i]->rows);
     }
+    for (uint32_t i = 0; i < count; i++)
+        sorted_ask(&groups[i]->rows);
     for (uint32_t i = 0; i < count; i++)
         add_to_group(l, groups[i], row_of(rows[i]));
 }

@@ -134,6 +134,8 @@ struct cache {
     bool has_evicted;       /* rows that are in the store; since warming began */
     struct buf warm_from;   /* WARM_READING: the next row of the store */
     uint32_t absent[1024];  /* hashes of rows that were looked for in vain */
+    uint32_t asked[64];     /* hashes of rows that cache_bring() is to bring */
+    size_t asked_count;
     size_t hand;            /* the clock's: a bucket */
     uint64_t lap;
     uint64_t gone_rows;     /* deleted since the hand last began to take such rows out, */

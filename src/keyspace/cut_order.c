@@ -9,7 +9,7 @@
 #define PART_ROWS ((size_t)256) /* on average: sorted at once, so that it fits into L1 */
 #define PARTS_MAX ((size_t)1 << (64 - TABLE_ADDRESS_BITS))
 #define SAMPLES 8               /* for each part: so no part gets much larger than others */
-#define ASKED_AHEAD 8           /* rows: they lie all over the memory */
+#define ASKED_AHEAD 32          /* rows: they lie all over the memory */
 
 struct cut_row {
     __uint128_t head; /* the key's first bytes: most comparisons need no more */
@@ -90,7 +90,9 @@ static void number(struct cut_order *o, size_t part_count, size_t *sizes)
     size_t part = 0;
     bool is_run = false; /* of rows in one part, as a list or stream makes them */
     for (size_t i = 0; i < o->count; i++) {
-        node_ask(&slot_row(o->slots[MIN(i + ASKED_AHEAD, o->count - 1)])->node);
+        if (i % ASKED_AHEAD == 0)
+            for (size_t j = i; j < MIN(i + ASKED_AHEAD, o->count); j++)
+                node_ask(&slot_row(o->slots[j])->node);
         const struct cut_row it = cut_row_of(slot_row(o->slots[i]));
         const size_t before = part;
         if (!is_run || !is_in_part(bounds, part_count, &it, part))

@@ -184,7 +184,7 @@ uint64_t keyspace_next_version(struct keyspace *k);
 void keyspace_row_put(struct keyspace *k, struct bytes key, struct bytes value);
 void keyspace_row_del(struct keyspace *k, struct bytes key);
 
-/* cache_ask() for the row of a key; cache_ask_rows() comes next. */
+/* cache_ask() for the row of a key; cache_bring() comes next. */
 uint32_t keyspace_ask(struct keyspace *k, uint32_t db, struct bytes name);
 /* The same for an element of a set, hash or sorted set, there with the place of its score, too, if
  * that is not NULL. Changes *asked, which is its key's, to the element's; false: as far as one can
@@ -192,7 +192,7 @@ uint32_t keyspace_ask(struct keyspace *k, uint32_t db, struct bytes name);
 bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double *score,
                           uint32_t *asked);
 /* And from a member of a sorted set, whose row has come, on to the row of the score that it has. */
-bool keyspace_ask_old_score(struct keyspace *k, struct bytes member, uint32_t *asked);
+void keyspace_ask_old_score(struct keyspace *k, struct bytes member, uint32_t asked);
 
 /* Told the rows that the store may have and memory does not, before they are needed. Borrowed. */
 struct missing_rows {

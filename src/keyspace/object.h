@@ -202,7 +202,9 @@ void object_del_known(struct object *o, uint8_t space, struct bytes subkey, stru
 void object_del_scored(struct object *zset, struct bytes scored);
 /* By such a subkey too: who looks the member up next need not read the store. */
 void object_know_member(struct object *zset, struct bytes scored);
-void object_ask(struct object *o, uint8_t space, struct bytes subkey); /* as keyspace_ask() */
+/* As cache_ask() and cache_bring(), for rows of elements. */
+void object_ask(struct object *o, uint8_t space, struct bytes subkey);
+void object_bring(struct object *o);
 uint64_t object_count(const struct object *o);
 static inline bool object_is_packed(const struct object *o) { return o->version == 0; }
 

@@ -84,6 +84,11 @@ void object_ask(struct object *o, uint8_t space, struct bytes subkey)
         rows_ask(o, space, subkey);
 }
 
+void object_bring(struct object *o)
+{
+    cache_bring(o->keyspace->cache);
+}
+
 bool object_del(struct object *o, uint8_t space, struct bytes subkey)
 {
     CHECK(!o->hides_due);

@@ -38,13 +38,12 @@ struct bytes rows_key(struct object *o, uint8_t space, struct bytes subkey)
     return key_in(o->keyspace, o->version, space, subkey);
 }
 
-static uint32_t ask_for_score(struct keyspace *k, uint64_t version, uint64_t order,
-                              struct bytes member)
+static void ask_for_score(struct keyspace *k, uint64_t version, uint64_t order, struct bytes member)
 {
     buf_reset(&k->scratch);
     buf_append_be64(&k->scratch, order);
     buf_append_bytes(&k->scratch, member);
-    return cache_ask(k->cache, key_in(k, version, SPACE_SCORE, buf_bytes(&k->scratch)));
+    cache_ask(k->cache, key_in(k, version, SPACE_SCORE, buf_bytes(&k->scratch)));
 }
 
 static bool guess_meta(struct keyspace *k, uint32_t asked, struct meta *meta)
@@ -73,14 +72,12 @@ bool keyspace_ask_element(struct keyspace *k, struct bytes element, const double
     return true;
 }
 
-bool keyspace_ask_old_score(struct keyspace *k, struct bytes member, uint32_t *asked)
+void keyspace_ask_old_score(struct keyspace *k, struct bytes member, uint32_t asked)
 {
     struct bytes key, score;
-    if (!cache_guess(k->cache, *asked, &key, &score) || key.size < ITEM_KEY_SUBKEY ||
-        score.size != SCORE_SIZE)
-        return false;
-    *asked = ask_for_score(k, get_be64(bytes_data(key) + 1), get_be64(score.data), member);
-    return true;
+    if (cache_guess(k->cache, asked, &key, &score) && key.size >= ITEM_KEY_SUBKEY &&
+        score.size == SCORE_SIZE)
+        ask_for_score(k, get_be64(bytes_data(key) + 1), get_be64(score.data), member);
 }
 
 /* Who is told may bring it at once. */
@@ -542,6 +539,7 @@ static void put_all(struct keyspace *k, struct buf *rows)
 {
     struct reader rest;
     reader_init(&rest, buf_bytes(rows));
+    cache_bring(k->cache);
     while (reader_left(&rest) > 0) {
         const struct bytes key = reader_sized(&rest), value = reader_sized(&rest);
         keyspace_row_put(k, key, value);

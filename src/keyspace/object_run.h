@@ -3,6 +3,7 @@
  * for one after the other. Nothing but the time depends on it.
  *
  *     while (object_next(...) && object_run_add(&run, o, space, subkey)) ...
+ *     object_bring(o);
  *     for (uint32_t i = 0; i < run.count; i++)
  *         object_put(o, space, object_run_at(&run, i), ...); */
 

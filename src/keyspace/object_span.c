@@ -37,6 +37,7 @@ void object_del_span(struct object *o, const struct object_span *span)
 
 static void delete_members(struct object *zset, struct object_run *run)
 {
+    object_bring(zset);
     for (uint32_t i = 0; i < run->count; i++)
         rows_del_plain(zset, SPACE_MEMBER, object_run_at(run, i));
     zset->count -= run->count;

@@ -7,8 +7,8 @@
 #include "base/panic.h"
 
 #define FIRST_CAPACITY 8
-#define WALK_AHEAD 8 /* nodes that the memory brings meanwhile */
-#define TAKE_AHEAD 24 /* the same where there is less to do for each */
+#define WALK_AHEAD 32 /* nodes that the memory brings side by side */
+#define TAKE_AHEAD 24 /* or meanwhile, where there is next to nothing to do for each */
 #define INSERT_COST 8 /* in items that a merge moves */
 #define PART_FIRST 8u /* nodes in the first part of a pile: many sets are small. It has 80 bytes, */
 #define PART_LAST 638u /* and the last ones 5120: sizes that the allocator has */
@@ -80,8 +80,9 @@ size_t pile_count(const struct pile *p)
 struct table_node **pile_walk_next(struct pile_walk *w)
 {
     struct table_node **place = &w->part->nodes[--w->left];
-    if (w->left >= WALK_AHEAD)
-        node_ask(place[-WALK_AHEAD]);
+    const size_t below = w->left % WALK_AHEAD;
+    if (below == WALK_AHEAD - 1 || w->left + 1 == w->part->capacity)
+        nodes_ask(place - below, below + 1);
     if (w->left == 0 && (w->part = w->part->below) != NULL)
         w->left = w->part->capacity;
     return place;

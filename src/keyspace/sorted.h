@@ -87,7 +87,7 @@ static inline void sorted_add(struct sorted *s, struct table_node *n)
 static inline void sorted_ask(const struct sorted *s)
 {
     if (s->pending.top != NULL)
-        __builtin_prefetch(&s->pending.top->nodes[s->pending.count], 1);
+        prefetch(&s->pending.top->nodes[s->pending.count]);
 }
 
 /* Sorts in what was added. Keys differ, and lie key_offset behind the nodes' starts. */

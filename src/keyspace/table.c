@@ -10,7 +10,7 @@
 #define FIRST_BUCKETS ((size_t)8)
 #define SEGMENT_BUCKETS ((size_t)4096) /* the first segment is smaller while the table is */
 #define HASH_KEPT_FROM 9 /* the lowest of the hash's bits in a slot */
-#define WALK_AHEAD ((size_t)4) /* buckets whose items the memory brings meanwhile */
+#define WALK_ASKED ((size_t)16) /* buckets whose items the memory brings side by side */
 #define EACH_BYTE UINT64_C(0x0101010101010101)
 #define TAG_ENDS UINT64_C(0x0080808080808080) /* the highest bit of each tag */
 
@@ -157,7 +157,7 @@ struct table_slot *table_find(const struct table *t, struct bytes key, uint32_t 
 
 void table_ask(const struct table *t, uint32_t hash)
 {
-    __builtin_prefetch(bucket_at(t, table_bucket(t, hash)));
+    prefetch(bucket_at(t, table_bucket(t, hash)));
 }
 
 /* By the tag alone one of 50 keys that are not there would seem to be. */
@@ -185,22 +185,28 @@ struct table_node *table_guess(const struct table *t, uint32_t hash)
 void table_ask_items(const struct table *t, const uint32_t *hashes, size_t count)
 {
     CHECK(count <= TABLE_ASK_MAX);
-    uint32_t behind[TABLE_ASK_MAX];
-    size_t behind_count = 0;
+    const void *buckets[TABLE_ASK_MAX];
+    struct table_node *nodes[TABLE_ASK_MAX];
+    uint32_t sought[TABLE_ASK_MAX];
     for (size_t i = 0; i < count; i++) {
-        const struct table_bucket *b = bucket_at(t, table_bucket(t, hashes[i]));
-        const struct table_node *n = guess_in(b, hashes[i]);
-        if (n != NULL) {
-            node_ask(n);
-        } else if (b->is_full) {
-            __builtin_prefetch(more_of(b));
-            behind[behind_count++] = hashes[i];
-        }
+        sought[i] = hashes[i];
+        buckets[i] = bucket_at(t, table_bucket(t, hashes[i]));
     }
-    for (size_t i = 0; i < behind_count; i++) {
-        const struct table_node *n = table_guess(t, behind[i]);
-        if (n != NULL)
-            node_ask(n);
+    prefetch_all(buckets, count);
+    while (count > 0) {
+        size_t found = 0, behind = 0;
+        for (size_t i = 0; i < count; i++) {
+            const struct table_bucket *b = buckets[i];
+            if ((nodes[found] = guess_in(b, sought[i])) != NULL) {
+                found++;
+            } else if (b->is_full) {
+                sought[behind] = sought[i];
+                buckets[behind++] = more_of(b);
+            }
+        }
+        prefetch_all(buckets, behind);
+        nodes_ask(nodes, found);
+        count = behind;
     }
 }
 
@@ -215,14 +221,19 @@ static size_t size_of(const struct table_bucket *b) /* without more */
 /* Not for free slots: an address that is not mapped costs a walk of the page tables each time. */
 void table_ask_ahead(const struct table *t, size_t bucket)
 {
-    if (bucket + 2 * WALK_AHEAD >= table_bucket_count(t))
+    if (bucket % WALK_ASKED != 0 || bucket + 2 * WALK_ASKED > table_bucket_count(t))
         return;
-    const struct table_bucket *b = bucket_at(t, bucket + 2 * WALK_AHEAD);
-    if (b->is_full)
-        __builtin_prefetch(more_of(b));
-    for (b = bucket_at(t, bucket + WALK_AHEAD); b != NULL; b = more_of(b))
-        for (size_t i = size_of(b); i-- > 0;)
-            __builtin_prefetch(table_node(&b->slots[i]));
+    const void *lines[WALK_ASKED * (2 * TABLE_SLOTS + 1)];
+    size_t count = 0;
+    for (size_t i = bucket; i < bucket + WALK_ASKED; i++) {
+        const struct table_bucket *b = bucket_at(t, i), *later = bucket_at(t, i + WALK_ASKED);
+        if (later->is_full)
+            lines[count++] = more_of(later);
+        for (int depth = 0; depth < 2 && b != NULL; depth++, b = more_of(b))
+            for (size_t slot = size_of(b); slot-- > 0;)
+                lines[count++] = table_node(&b->slots[slot]);
+    }
+    prefetch_all(lines, count);
 }
 
 void table_ask_all_in(const struct table *t, size_t bucket)

@@ -21,6 +21,7 @@
 #define KEYSPACE_TABLE_H
 
 #include "base/bytes.h"
+#include "base/prefetch.h"
 
 #define TABLE_SLOTS 7
 #define TABLE_LOAD 5 /* items to a bucket, on average */
@@ -86,19 +87,26 @@ size_t table_bucket(const struct table *t, uint32_t hash);
 unsigned table_note(const struct table *t, size_t bucket);
 void table_set_note(struct table *t, size_t bucket, unsigned note);
 
-/* Before several are looked for: the memory brings what it is asked for side by side, but what
- * table_find() comes to one after the other. First the buckets of all, then the items in them. */
-void table_ask(const struct table *t, uint32_t hash);
+/* Key and value lie in the next lines: they come together with the first, not after it. */
+static inline void node_ask(const struct table_node *n)
+{
+    prefetch(n);
+    prefetch((const uint8_t *)n + 64);
+}
+
+static inline void nodes_ask(struct table_node *const *nodes, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        node_ask(nodes[i]);
+}
+
+/* Before several are looked for: the memory brings their buckets side by side, then the items in
+ * them. table_find() comes to one after the other. */
 #define TABLE_ASK_MAX 256
 void table_ask_items(const struct table *t, const uint32_t *hashes, size_t count);
 /* For a walk that is at this bucket: the first lines of items that it comes to soon. */
 void table_ask_ahead(const struct table *t, size_t bucket);
-/* Key and value lie in the next lines: they come together with the first, not after it. */
-static inline void node_ask(const struct table_node *n)
-{
-    __builtin_prefetch(n);
-    __builtin_prefetch((const uint8_t *)n + 64);
-}
+void table_ask(const struct table *t, uint32_t hash); /* its bucket alone */
 void table_ask_all_in(const struct table *t, size_t bucket); /* node_ask() */
 /* The item that most likely has this hash, for hints alone; NULL: there is none. */
 struct table_node *table_guess(const struct table *t, uint32_t hash);

@@ -96,8 +96,8 @@ static bool ask_for_keys(struct machine *m, const struct request *r, uint32_t nu
 
 static void ask_for_rows(struct machine *m, struct asked *asked)
 {
-    const struct cache *cache = keyspace_cache(m->keyspace);
-    cache_ask_rows(cache, asked->rows, asked->count);
+    struct cache *cache = keyspace_cache(m->keyspace);
+    cache_bring(cache);
     for (uint32_t i = 0; i < asked->count && !cache_has_all(cache); i++)
         if (cache_seems_to_lack(cache, asked->rows[i]))
             asked->missing |= (uint32_t)1 << asked->requests[i];
@@ -132,14 +132,12 @@ static void ask_for_elements(struct machine *m, struct asked *asked)
 }
 
 /* A new score deletes the row of the old one, which need not come from the disk for that. */
-static void ask_for_old_scores(struct machine *m, struct asked *asked)
+static void ask_for_old_scores(struct machine *m, const struct asked *asked)
 {
-    uint32_t count = 0;
     for (uint32_t i = 0; i < asked->count; i++)
-        if (asked->elements[i].has_score &&
-            keyspace_ask_old_score(m->keyspace, asked->elements[i].name, &asked->rows[i]))
-            asked->rows[count++] = asked->rows[i];
-    cache_ask_rows(keyspace_cache(m->keyspace), asked->rows, count);
+        if (asked->elements[i].has_score)
+            keyspace_ask_old_score(m->keyspace, asked->elements[i].name, asked->rows[i]);
+    cache_bring(keyspace_cache(m->keyspace));
 }
 
 uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *missing)
