@@ -55,6 +55,7 @@ struct batch {
     struct block *block;
     uint64_t number, term;
     uint64_t mailed_us; /* when it was sealed first, exactly */
+    size_t fetched;   /* bytes of block whose rows were read meanwhile: shard_use_wait() */
     uint32_t pieces;  /* large: parts made so far */
     bool closed;      /* takes no more */
     bool is_large;    /* one request, to be cut into parts */

@@ -17,7 +17,7 @@
  * A row of a file that is in the system's memory takes less than handing it to a thread. So threads
  * are asked for only while reads sleep. Their duration alone does not tell: readers that compete
  * for processors look as slow as a disk. Many quick reads hold the loop, too: a request that waits
- * alone leaves it only the first ones.
+ * alone leaves it only the first ones. For writes it reads while it would wait for the log.
  *
  * That a row is not there, as of a new key, the store's filters tell without the disk. The loop
  * asks them first while that holds of most rows: for the others it is work in vain. */
@@ -38,6 +38,8 @@
 #define LATER_ROWS_MAX 4096               /* of a request beyond its size all would go again */
 
 #define QUICK_ROWS 256    /* of one request that the loop finds in files itself: 2 to 4 ms */
+#define WAIT_ROWS 16      /* that it reads at a time while it waits for the log: 0.1 ms, */
+#define WAIT_REQUESTS 128 /* and looks at */
 #define FEW_ARGS 3        /* a key and an element */
 #define IDLE_MAX 256      /* struct fetch that are kept for later */
 #define EARLY_WRITES 256  /* that are looked at early, behind the last one that lacked a row */
@@ -443,6 +445,48 @@ void fetch_for_write(struct shard *s, const struct request *r)
     s->fetches.early_writes -= is_likely;
     if (is_likely && r->arg_count < FETCH_MANY_ARGS && fetch_may_begin(s))
         fetch_early(s, r);
+}
+
+/* Returns the bytes of those that it has got to. Large ones had their turn before the log. */
+static size_t fetch_slice(struct shard *s, struct bytes requests)
+{
+    const uint64_t misses_max = cache_misses(s->cache) + WAIT_ROWS;
+    struct reader rest;
+    reader_init(&rest, requests);
+    uint32_t asked = 0, missing = 0;
+    for (uint32_t i = 0; reader_left(&rest) > 0; i++, missing >>= 1) {
+        if (i == WAIT_REQUESTS || cache_misses(s->cache) >= misses_max)
+            break;
+        const struct bytes next = bytes_of(rest.next, reader_left(&rest));
+        if (i == asked)
+            asked += machine_look_ahead(s->machine, next, &missing);
+        struct request r;
+        const bool is_whole = request_decode(&rest, &s->arena, &r);
+        CHECK(is_whole);
+        if ((missing & 1) && r.arg_count < FETCH_MANY_ARGS)
+            fetch_early(s, &r);
+    }
+    arena_reset(&s->arena);
+    return requests.size - reader_left(&rest);
+}
+
+/* A lone request, or a part of one, would gain less than the further turn costs. */
+bool shard_use_wait(struct shard *s)
+{
+    struct batch *b = batch_at(queue_first(&s->sealed));
+    if (b == NULL || b->count < 2 || s->committed_count > 0 || !fetch_may_begin(s) ||
+        uses_threads(s, false) || shard_stops(s))
+        return false;
+    const struct bytes requests = block_bytes(b->block);
+    if (b->fetched == 0) {
+        if (cache_misses(s->cache) == s->fetches.misses_seen)
+            b->fetched = requests.size; /* no row has lacked since the last batch */
+        s->fetches.misses_seen = cache_misses(s->cache);
+    }
+    if (b->fetched == requests.size)
+        return false;
+    b->fetched += fetch_slice(s, bytes_from(requests, b->fetched));
+    return true;
 }
 
 void fetch_sample(struct shard *s, const struct request *r)

@@ -189,6 +189,7 @@ static bool seal(struct shard *s, struct batch *b, struct bytes requests)
 {
     CHECK(requests.size <= ENTRY_BATCH_MAX);
     b->block = block_new(requests);
+    b->fetched = 0;
     b->number = s->next_number;
     b->term = s->term;
     if (!mail_block(s, b)) {

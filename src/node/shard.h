@@ -203,6 +203,9 @@ bool shard_relays_to(const struct shard *s, uint64_t node);
 /* Mails, timers, seal and mail batches, apply (bounded), reads, flush bookkeeping, graveyard.
  * Returns when the next turn is due at the latest, in boot_us (0: at once, there is more to do). */
 uint64_t shard_turn(struct shard *s);
+/* Instead of waiting for the log: reads some rows that the batch in flight will need. true: it has
+ * done so; look for what has come, and call again. Only the time of replies depends on it. */
+bool shard_use_wait(struct shard *s);
 /* How long nothing that may come is worth a wake: clients that were answered together come back one
  * by one, and to be woken by each costs them and this node more than to look again when those that
  * are missing should be there. 0: wait as ever. */

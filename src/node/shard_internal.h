@@ -49,6 +49,7 @@ struct fetches {
     uint32_t busy_count, idle_count, skipped;
     struct fetch *early[512]; /* for writes that are not committed yet, by the hash of their key */
     uint32_t early_writes;    /* so many more are looked at when they come */
+    uint64_t misses_seen;     /* of the cache, when the last batch was under way */
     uint32_t host_rows;       /* under way for shard_fetch() */
     struct buf value;
     struct sleeps sleeps;

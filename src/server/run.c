@@ -157,7 +157,9 @@ static void step(struct server *s)
     /* A single voter that reads its sockets itself is a sixth slower with naps. */
     if (s->shard != NULL && r->due_us != 0 && (!s->status.is_alone || s->io_load.is_high))
         loop_nap(shard_nap_us(s->shard) / (s->io_load.is_high ? 1 : NAP_PART));
-    loop_wait(s->loop, server_sleep(s));
+    const uint64_t until_us = server_sleep(s);
+    const bool was_busy = until_us != 0 && s->shard != NULL && shard_use_wait(s->shard);
+    loop_wait(s->loop, was_busy ? 0 : until_us);
     server_awake(s);
     if (!turn_consensus(s, r->due_us != 0))
         return;

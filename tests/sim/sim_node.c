@@ -314,6 +314,10 @@ static void shard_turns(struct sim *s, struct sim_event *event)
         sim_at(s, &n->restart, 1000 + sim_random(s, PANIC_RESTART_MAX_US));
         return;
     }
+    if (next != 0)
+        SIM_RUN_NODE(s, n, next = shard_use_wait(n->shard) ? 0 : next);
+    if (!n->up)
+        return;
     turn_at(s, n, event, shard_sleeps(n) ? next : 0);
     if (mailbox_count(n->to_consensus) > 0)
         sim_soon(s, &n->consensus_turn, 1 + sim_random(s, TURN_MAX_US));

@@ -664,6 +664,59 @@ static void behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop(void **stat
     end(&w, NULL, 0);
 }
 
+/* Seals a batch of count writes of the keys from first on. Returns how often its wait was used. */
+static uint32_t slices_of_batch(struct sw_world *w, int first, int count)
+{
+    char text[64];
+    for (int i = first; i < first + count; i++) {
+        sprintf(text, "APPEND key:%d !", i);
+        sw_write(w, NULL, text);
+    }
+    w->now_us += 10000;
+    sw_turn(w);
+    uint32_t slices = 0;
+    while (shard_use_wait(w->shard))
+        slices++;
+    return slices;
+}
+
+static void quick_rows_of_a_batch_are_read_while_it_is_replicated(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin_measuring(&w, 10);
+    fetched_of_entry(&w);
+    const uint64_t before = cache_misses(w.shard->cache);
+    assert_int_equal(slices_of_batch(&w, 100, 40), 3); /* others get their turn in between */
+    assert_int_equal(cache_misses(w.shard->cache), before + 40);
+    assert_int_equal(fetched_rows(&w), 0);
+    assert_int_equal(cache_misses(w.shard->cache), before + 40); /* apply has read none */
+    assert_int_equal(slices_of_batch(&w, 100, 40), 1);
+    turns(&w);
+    assert_int_equal(slices_of_batch(&w, 100, 40), 0); /* the last batch lacked nothing */
+    turns(&w);
+    sw_read(&w, &r, "GET key:139");
+    turns(&w);
+    assert_string_equal(sw_reply(&r), "$6\r\nold!!!\r\n");
+    end(&w, &r, 1);
+}
+
+static void the_loop_reads_no_more_for_a_batch_once_a_read_has_slept(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin_measuring(&w, 400);
+    fetched_of_entry(&w);
+    reads_sleep = true;
+    const uint64_t before = cache_misses(w.shard->cache);
+    slices_of_batch(&w, 100, 40);
+    assert_int_equal(cache_misses(w.shard->cache), before + 1);
+    assert_int_equal(fetched_rows(&w), 39);
+    reads_sleep = false;
+    end(&w, NULL, 0);
+}
+
 static void while_most_keys_are_new_only_the_others_go_to_threads(void **state)
 {
     (void)state;
@@ -1046,6 +1099,8 @@ int main(void)
         cmocka_unit_test(the_rows_of_a_replay_are_fetched),
         cmocka_unit_test(threads_read_only_while_reads_sleep),
         cmocka_unit_test(behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop),
+        cmocka_unit_test(quick_rows_of_a_batch_are_read_while_it_is_replicated),
+        cmocka_unit_test(the_loop_reads_no_more_for_a_batch_once_a_read_has_slept),
         cmocka_unit_test(while_most_keys_are_new_only_the_others_go_to_threads),
         cmocka_unit_test(the_loop_asks_the_filters_for_the_first_rows_of_a_read_alone),
         cmocka_unit_test(who_left_while_his_row_was_read_is_not_answered),
