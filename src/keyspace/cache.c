@@ -693,6 +693,7 @@ void cache_stats(const struct cache *c, struct cache_stats *stats)
     *stats = (struct cache_stats){
         .hits = c->hits,
         .misses = c->misses,
+        .loads = c->loads,
         .evictions = c->evictions,
         .passed = c->passed,
         .gaps_passed = c->gaps.passed,

@@ -298,6 +298,7 @@ bool cache_cut_is_moving(const struct cache *c);
 
 struct cache_stats {
     uint64_t hits, misses, evictions;
+    uint64_t loads; /* rows that came from the store: misses of rows that exist */
     uint64_t passed; /* deleted rows that walks came over, here and in the store */
     uint64_t gaps_passed; /* stretches of them that took one step */
     size_t rows, bytes, dirty_rows, dirty_bytes, frozen_bytes, size_bytes;

@@ -155,7 +155,7 @@ struct cache {
     void (*before_cut)(void *context);
     void *before_cut_context;
     size_t bytes, dirty_bytes, frozen_bytes;
-    uint64_t hits, misses, evictions, passed;
+    uint64_t hits, misses, loads, evictions, passed;
     uint64_t store_work; /* cache_store_work(), without passed */
     uint64_t window_work; /* of that */
 };

@@ -148,6 +148,7 @@ void cache_note_read(struct cache *c, uint32_t hash)
 {
     const size_t bucket = table_bucket(&c->table, hash);
     const unsigned count = table_note(&c->table, bucket);
+    c->loads++;
     if (c->warmth == WARM && count > 0 && count < TABLE_NOTE_MAX)
         table_set_note(&c->table, bucket, count - 1);
 }

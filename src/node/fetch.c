@@ -7,15 +7,16 @@
  * and so on. Each line has its share of jobs. So a request waits behind earlier ones of about its
  * size, and only for the beginning of larger ones, however many there are.
  *
- * Entries have threads of their own: apply stands in no line behind reads. The rows of a write of
- * this node's clients are fetched early, while it is replicated; its entry takes over what is
- * still under way. Writes that would hold others up wait for theirs before (prepare.c).
+ * Entries have threads of their own: apply stands in no line behind reads of the disk. The rows of
+ * a write of this node's clients are fetched early, while it is replicated; its entry takes over
+ * what is still under way. Writes that would hold others up wait for theirs before (prepare.c).
  *
  * A row that did not come, or has gone again, is read by the command itself, as ever: nothing is
  * decided here but how long the loop waits.
  *
- * A row of a file that is in the system's memory takes less than handing it to a thread. So threads
- * are asked for only while reads sleep. Their duration alone does not tell: readers that compete
+ * A row of a file that is in the system's memory takes less than handing it to a thread and back.
+ * So threads are asked for only while reads sleep, or while the loop is busy and other processors
+ * are to help (shard_note_load). The duration of reads alone does not tell: readers that compete
  * for processors look as slow as a disk. Many quick reads hold the loop, too: a request that waits
  * alone leaves it only the first ones. For writes it reads while it would wait for the log.
  *
@@ -44,6 +45,7 @@
 #define IDLE_MAX 256      /* struct fetch that are kept for later */
 #define EARLY_WRITES 256  /* that are looked at early, behind the last one that lacked a row */
 #define MOSTLY 500        /* permille */
+#define SHARED_HITS 16    /* for each row from files: with more, looking costs what it saves */
 #define VALUE_KEPT_BYTES ((size_t)16 << 10)
 
 #define SLOW_US 20 /* reads sleep for so long on average: threads, */
@@ -121,10 +123,26 @@ static enum status get(const struct shard_options *o, struct kv *kv, struct byte
     return status;
 }
 
+static bool is_slow(const struct shard *s)
+{
+    return s->o.always_fetch || s->fetches.sleeps.is_slow;
+}
+
+void shard_note_load(struct shard *s, bool wants_help)
+{
+    struct fetches *all = &s->fetches;
+    struct cache_stats cache;
+    cache_stats(s->cache, &cache);
+    const uint64_t hits = cache.hits - all->hits_seen, loads = cache.loads - all->loads_seen;
+    all->is_shared = wants_help && loads * SHARED_HITS > hits;
+    all->hits_seen = cache.hits;
+    all->loads_seen = cache.loads;
+}
+
 /* A lone request has nobody who would go on meanwhile: a thread's wake is all that it would get. */
 static bool uses_threads(const struct shard *s, bool is_lone)
 {
-    return s->o.always_fetch || (s->fetches.sleeps.is_slow && !is_lone);
+    return s->o.always_fetch || ((s->fetches.sleeps.is_slow || s->fetches.is_shared) && !is_lone);
 }
 
 /* --- a row ------------------------------------------------------------------------------------ */
@@ -260,7 +278,10 @@ static struct fetch *begin(struct shard *s, struct bytes key, struct awaited awa
     if (line != NULL)
         line->jobs++;
     f->job.place = place;
-    fetch_submit(s, awaited, &f->job);
+    if (all->is_shared && !is_slow(s)) /* the nicer readers would stand behind any compaction */
+        s->o.workers.submit(s->o.workers.context, WORKER_ENTRY, &f->job);
+    else
+        fetch_submit(s, awaited, &f->job);
     return f;
 }
 
@@ -431,7 +452,7 @@ static void fetch_early(struct shard *s, const struct request *r)
 
 bool fetch_expects_cold_writes(const struct shard *s)
 {
-    return s->fetches.early_writes > 0 && (uses_threads(s, false) || s->rehearsals.sleeps.is_slow);
+    return s->fetches.early_writes > 0 && (is_slow(s) || s->rehearsals.sleeps.is_slow);
 }
 
 bool fetch_outlasts_replication(const struct shard *s)
@@ -475,7 +496,7 @@ bool shard_use_wait(struct shard *s)
 {
     struct batch *b = batch_at(queue_first(&s->sealed));
     if (b == NULL || b->count < 2 || s->committed_count > 0 || !fetch_may_begin(s) ||
-        uses_threads(s, false) || shard_stops(s))
+        is_slow(s) || shard_stops(s))
         return false;
     const struct bytes requests = block_bytes(b->block);
     if (b->fetched == 0) {

@@ -133,7 +133,7 @@ enum worker {
     WORKER_HUGE, /* those of them that may take seconds or minutes; the same */
     WORKER_SCRIPT, /* scripts that read much, and may never end; the same */
     WORKER_READ, /* single rows for a read, and other work of milliseconds; the same */
-    WORKER_ENTRY, /* single rows for an entry, which all clients wait for; the same */
+    WORKER_ENTRY, /* rows for an entry, which all clients wait for, or quick ones; the same */
     WORKERS
 };
 

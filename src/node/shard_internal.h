@@ -53,6 +53,8 @@ struct fetches {
     uint32_t host_rows;       /* under way for shard_fetch() */
     struct buf value;
     struct sleeps sleeps;
+    bool is_shared;                       /* readers bring quick rows too, */
+    uint64_t hits_seen, loads_seen;       /* by the cache's counts at shard_note_load() */
     uint32_t absent_permille[2];          /* of the rows of writes, and of reads; smoothed */
     uint64_t count;                       /* of jobs so far */
     uint64_t entry_rows, entry_rows_done; /* so far: wanted for entries, and back */

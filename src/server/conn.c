@@ -548,6 +548,8 @@ void conns_cron(struct server *s)
     client_memory_cron(s);
     outlet_cron(s);
     conns_look_at_load(s);
+    if (s->shard != NULL)
+        shard_note_load(s->shard, s->io_load.is_high);
     const uint64_t idle_max_ms = (uint64_t)s->config.timeout * 1000;
     struct queue_node *node = queue_first(&s->conns), *next;
     for (; node != NULL; node = next) {

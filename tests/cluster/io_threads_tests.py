@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
 from avow import Client, Cluster, Node, ReplyError, free_ports, is_sanitized, patience
+from long_read_tests import worker_ns
 from tls_tests import make
 
 CLIENTS = 12
@@ -409,10 +410,36 @@ def bytes_that_a_thread_gives_back_are_counted_once() -> None:
                                           len(b"$%d\r\n%s\r\n" % (LARGE, value) + encode("list", "x") + b":0\r\n+PONG\r\n")], counts
 
 
+def readers_bring_the_rows_of_a_busy_node_from_the_system_s_memory() -> None:
+    """Values that take ten times the cache. Readers of a slow disk are those named "read"."""
+    count, step = 8000, 200
+    with at_a_thread("--cache-size", "1mb") as (node, connect):
+        client, padding = connect(), os.urandom(1300)
+
+        def for_all(*request: object) -> list[object]:
+            replies = []
+            for first in range(0, count, step):
+                client.socket.sendall(b"".join(encode(request[0], i, *request[1:]) for i in range(first, first + step)))
+                replies += replies_of(client, step)
+            return replies
+
+        def are_read_by_them() -> bool:
+            before = worker_ns(node, ("entry",))
+            assert for_all("GET") == [padding] * count
+            return worker_ns(node, ("entry",)) - before > count * 500
+        assert for_all("SET", padding) == [b"OK"] * count
+        for _ in range(3):
+            wait_for(are_read_by_them, "readers bring the rows")
+            padding += b"!"
+            assert for_all("APPEND", "!") == [len(padding)] * count
+        node.call("CONFIG", "SET", "io-threads", 1)
+        wait_for(lambda: not are_read_by_them(), "the data loop reads them itself")
+
+
 TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle_of_their_pipelines,
          a_connection_comes_back_while_its_script_is_busy, a_connection_that_ends_on_its_way_back_gets_all_replies,
          a_node_that_stops_waits_for_late_replies_at_a_thread, a_waiting_client_whose_end_comes_with_bytes_is_gone,
          a_closed_connection_that_lingers_has_a_client_s_descriptor,
          a_node_that_stops_waits_for_late_replies_of_closed_connections,
          a_closed_connection_lingers_while_its_client_reads_slowly,
-         bytes_that_a_thread_gives_back_are_counted_once]
+         bytes_that_a_thread_gives_back_are_counted_once, readers_bring_the_rows_of_a_busy_node_from_the_system_s_memory]

@@ -306,6 +306,7 @@ static void shard_turns(struct sim *s, struct sim_event *event)
     mailbox_awake(n->to_shard);
     sim_relay_turn(s, n);
     volatile uint64_t next = 0;
+    shard_note_load(n->shard, s->options.seed % 4 == 1);
     SIM_RUN_NODE(s, n, next = shard_turn(n->shard));
     if (!n->up)
         return;

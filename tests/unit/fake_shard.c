@@ -239,6 +239,12 @@ bool shard_admin(struct shard *s, struct admin *admin)
     return false;
 }
 
+void shard_note_load(struct shard *s, bool wants_help)
+{
+    (void)s;
+    (void)wants_help;
+}
+
 void shard_set_impatient(struct shard *s, bool is_impatient)
 {
     (void)s;

@@ -717,6 +717,32 @@ static void the_loop_reads_no_more_for_a_batch_once_a_read_has_slept(void **stat
     end(&w, NULL, 0);
 }
 
+static void a_busy_loop_leaves_quick_rows_to_threads_while_they_are_many(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin_measuring(&w, 10);
+    shard_note_load(w.shard, false);
+    assert_int_equal(fetched_of_entry(&w), 0);
+    shard_note_load(w.shard, false); /* it is not busy */
+    assert_int_equal(fetched_of_entry(&w), 0);
+    shard_note_load(w.shard, true);
+    assert_int_equal(fetched_of_entry(&w), 10);
+    shard_note_load(w.shard, true);
+    assert_int_equal(fetched_of_entry(&w), 10);
+    for (int i = 0; i < 200; i++)
+        sw_write(&w, NULL, "SET key:0 hot");
+    turns(&w);
+    shard_note_load(w.shard, true); /* 10 of 210 */
+    assert_int_equal(fetched_of_entry(&w), 0);
+    next_key = STORED_KEYS;
+    shard_note_load(w.shard, true);
+    fetched_of_entry(&w);
+    shard_note_load(w.shard, true); /* all were new */
+    assert_int_equal(fetched_of_entry(&w), 0);
+    end(&w, NULL, 0);
+}
+
 static void while_most_keys_are_new_only_the_others_go_to_threads(void **state)
 {
     (void)state;
@@ -1101,6 +1127,7 @@ int main(void)
         cmocka_unit_test(behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop),
         cmocka_unit_test(quick_rows_of_a_batch_are_read_while_it_is_replicated),
         cmocka_unit_test(the_loop_reads_no_more_for_a_batch_once_a_read_has_slept),
+        cmocka_unit_test(a_busy_loop_leaves_quick_rows_to_threads_while_they_are_many),
         cmocka_unit_test(while_most_keys_are_new_only_the_others_go_to_threads),
         cmocka_unit_test(the_loop_asks_the_filters_for_the_first_rows_of_a_read_alone),
         cmocka_unit_test(who_left_while_his_row_was_read_is_not_answered),
