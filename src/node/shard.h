@@ -216,7 +216,7 @@ uint64_t shard_round_end_us(const struct shard *s);
 
 /* Some times a second. wants_help: the loop is busy, and other processors are free. If many rows
  * come from files, readers then bring them even from the system's memory. That takes more processor
- * time in all, but less than half of the loop's. */
+ * time in all, but about half as much of the loop's. */
 void shard_note_load(struct shard *s, bool wants_help);
 
 /* Whether clients of this node want to hear at once of what others write, beside those that are
