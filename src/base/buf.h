@@ -121,6 +121,10 @@ struct reader {
 };
 
 static inline size_t reader_left(const struct reader *r) { return (size_t)(r->end - r->next); }
+static inline struct bytes reader_rest(const struct reader *r)
+{
+    return bytes_of(r->next, reader_left(r));
+}
 
 static inline void reader_init(struct reader *r, struct bytes b)
 {

@@ -33,7 +33,7 @@ bool meta_parse(struct bytes key, struct bytes row, struct meta *m)
     }
     if (flags & HAS_FIELDS)
         m->fields = reader_bytes(&r, reader_u8(&r));
-    m->payload = bytes_of(r.next, reader_left(&r));
+    m->payload = reader_rest(&r);
     if (m->is_short)
         m->size_bytes =
             META_OVERHEAD + key.size - META_KEY_NAME + m->fields.size + m->payload.size;

@@ -140,7 +140,7 @@ static void ask_for_old_scores(struct machine *m, const struct asked *asked)
     cache_bring(keyspace_cache(m->keyspace));
 }
 
-uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *missing)
+static struct look_ahead ask_for_next(struct machine *m, struct bytes requests)
 {
     struct reader reader;
     struct asked asked;
@@ -161,9 +161,20 @@ uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *
     ask_for_rows(m, &asked);
     note_walks(m, &asked);
     ask_for_elements(m, &asked);
-    ask_for_rows(m, &asked);
-    ask_for_old_scores(m, &asked);
+    if (asked.count > 0) {
+        ask_for_rows(m, &asked);
+        ask_for_old_scores(m, &asked);
+    }
     arena_reset(&m->arena);
-    *missing = asked.missing;
-    return seen;
+    return (struct look_ahead){seen, asked.missing};
+}
+
+bool machine_look_ahead(struct machine *m, struct look_ahead *ahead, struct bytes requests)
+{
+    if (ahead->left == 0)
+        *ahead = ask_for_next(m, requests);
+    const bool may_lack = ahead->missing & 1;
+    ahead->left--;
+    ahead->missing >>= 1;
+    return may_lack;
 }

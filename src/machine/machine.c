@@ -231,12 +231,10 @@ static bool may_execute(const struct run *run, const struct request *r, uint32_t
 static uint32_t apply_requests(struct run *run, struct reader *reader)
 {
     struct machine *m = run->machine;
-    uint32_t asked = 0, missing;
+    struct look_ahead ahead = {0};
     for (uint32_t ordinal = 1; ordinal <= run->head->count; ordinal++) {
         struct request r;
-        if (ordinal > asked)
-            asked += machine_look_ahead(m, bytes_of(reader->next, reader_left(reader)),
-                                        &missing);
+        machine_look_ahead(m, &ahead, reader_rest(reader));
         if (!request_decode(reader, &m->arena, &r))
             panic("request %u of a committed entry is malformed", ordinal);
         if (!may_execute(run, &r, ordinal)) {

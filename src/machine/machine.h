@@ -113,10 +113,15 @@ enum read_result machine_read(struct machine *m, struct read_run *run);
  * effect: READ_WANTS_LOG, or READ_WANTS_LOOP to be read again, without may_come_back. */
 enum read_result machine_long_result(struct machine *m, struct long_read *read);
 
-/* Before the first of several encoded requests is applied or read: asks for the keys of the next
- * ones (ahead.c), and returns for how many, 1 to 32. A hint; it changes nothing. *missing: a bit
- * for each of them, from the lowest on, whose rows may be in the store alone. */
-uint32_t machine_look_ahead(struct machine *m, struct bytes requests, uint32_t *missing);
+/* Of a row of encoded requests. Zero at its start, and to look anew. */
+struct look_ahead {
+    uint32_t left;    /* of so many of the next ones the keys are on their way to the processor */
+    uint32_t missing; /* a bit for each of these, from the lowest on: it may lack rows */
+};
+/* Before each request is applied or read, with it and those behind it: now and then asks for the
+ * keys of the next ones (ahead.c). A hint; it changes nothing. true: rows of the first may be in
+ * the store alone. */
+bool machine_look_ahead(struct machine *m, struct look_ahead *ahead, struct bytes requests);
 /* Those rows, as far as one can see before the request runs (missing.c). */
 void machine_tell_missing(struct machine *m, const struct request *r,
                           const struct missing_rows *missing);

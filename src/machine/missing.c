@@ -168,14 +168,13 @@ struct entry_missing machine_tell_entry_missing(struct machine *m, struct bytes 
     if (entry_decode(payload, &head, &reader, &e) != STATUS_OK)
         return told;
     const bool is_own = entry_is_own(m, &head);
-    uint32_t asked = 0, seem_missing = 0, limit = 0;
-    for (uint32_t i = 0; i < head.count; i++, seem_missing >>= 1) {
-        if (i == asked)
-            asked +=
-                machine_look_ahead(m, bytes_of(reader.next, reader_left(&reader)), &seem_missing);
+    struct look_ahead ahead = {0};
+    uint32_t limit = 0;
+    for (uint32_t i = 0; i < head.count; i++) {
+        const bool may_lack = machine_look_ahead(m, &ahead, reader_rest(&reader));
         if (!request_decode(&reader, &m->arena, &r))
             break;
-        if ((seem_missing & 1) && (is_own || !(r.flags & REQUEST_READ)))
+        if (may_lack && (is_own || !(r.flags & REQUEST_READ)))
             told.may_walk |= of_request(m, &r, missing);
         limit = MAX(limit, due_limit(&r));
     }

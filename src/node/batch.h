@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/queue.h"
 #include "machine/entry.h"
+#include "machine/machine.h"
 
 struct block;
 struct reply_slot;
@@ -72,8 +73,7 @@ struct batch {
     uint64_t first_id, last_id; /* asked by these read ids; 0 = not yet */
     uint32_t sharers;           /* clients that wait for the read of another one */
     uint32_t late;              /* the first so many were told that their time is over */
-    uint32_t asked;             /* and of so many the keys are on their way to the processor */
-    uint32_t missing;           /* a bit for each of these, from the next on: it may lack rows */
+    struct look_ahead ahead;
     uint64_t unfinished_us;     /* since when it is left over from a turn; 0: it is not */
     /* cold.c */
     bool is_cold, is_stale, waits_for_room, is_forgotten;

@@ -202,11 +202,12 @@ static bool is_for_entry(struct awaited awaited)
     return awaited.reads == NULL && !awaited.is_ahead;
 }
 
-void fetch_submit(struct shard *s, struct awaited awaited, struct job *job)
+/* is_quick: it will not sleep, and the nicer readers would let it stand behind any compaction. */
+void fetch_submit(struct shard *s, struct awaited awaited, struct job *job, bool is_quick)
 {
-    if (awaited.reads == NULL)
+    if (awaited.reads == NULL && !is_quick)
         s->fetches.early_writes = EARLY_WRITES;
-    const enum worker worker = is_for_entry(awaited) ? WORKER_ENTRY : WORKER_READ;
+    const enum worker worker = is_quick || is_for_entry(awaited) ? WORKER_ENTRY : WORKER_READ;
     s->o.workers.submit(s->o.workers.context, worker, job);
 }
 
@@ -278,10 +279,7 @@ static struct fetch *begin(struct shard *s, struct bytes key, struct awaited awa
     if (line != NULL)
         line->jobs++;
     f->job.place = place;
-    if (all->is_shared && !is_slow(s)) /* the nicer readers would stand behind any compaction */
-        s->o.workers.submit(s->o.workers.context, WORKER_ENTRY, &f->job);
-    else
-        fetch_submit(s, awaited, &f->job);
+    fetch_submit(s, awaited, &f->job, all->is_shared && !is_slow(s));
     return f;
 }
 
@@ -474,17 +472,15 @@ static size_t fetch_slice(struct shard *s, struct bytes requests)
     const uint64_t misses_max = cache_misses(s->cache) + WAIT_ROWS;
     struct reader rest;
     reader_init(&rest, requests);
-    uint32_t asked = 0, missing = 0;
-    for (uint32_t i = 0; reader_left(&rest) > 0; i++, missing >>= 1) {
+    struct look_ahead ahead = {0};
+    for (uint32_t i = 0; reader_left(&rest) > 0; i++) {
         if (i == WAIT_REQUESTS || cache_misses(s->cache) >= misses_max)
             break;
-        const struct bytes next = bytes_of(rest.next, reader_left(&rest));
-        if (i == asked)
-            asked += machine_look_ahead(s->machine, next, &missing);
+        const bool may_lack = machine_look_ahead(s->machine, &ahead, reader_rest(&rest));
         struct request r;
         const bool is_whole = request_decode(&rest, &s->arena, &r);
         CHECK(is_whole);
-        if ((missing & 1) && r.arg_count < FETCH_MANY_ARGS)
+        if (may_lack && r.arg_count < FETCH_MANY_ARGS)
             fetch_early(s, &r);
     }
     arena_reset(&s->arena);

@@ -437,20 +437,18 @@ static bool run_batch(struct shard *s, struct batch *b, enum run_mode mode, stru
         struct reader reader;
         struct request r;
         const struct bytes left = bytes_from(buf_bytes(&b->requests), b->position);
-        if (b->done >= b->asked)
-            b->asked = b->done + machine_look_ahead(s->machine, left, &b->missing);
+        const bool may_lack = machine_look_ahead(s->machine, &b->ahead, left);
         reader_init(&reader, left);
         const bool whole = request_decode(&reader, &s->arena, &r);
         CHECK(whole);
         struct record *record = batch_record(b, b->done);
         const bool is_cold = mode != RUN_AGAIN && record->slot != NULL &&
-                             cold_keeps(s, b, &r, record, b->missing & 1);
+                             cold_keeps(s, b, &r, record, may_lack);
         if (is_cold && b->is_cold) {
-            b->asked = b->done; /* what it lacks is looked for anew */
+            b->ahead.left = 0; /* what it lacks is looked for anew */
             break;
         }
         b->position = b->requests.size - reader_left(&reader);
-        b->missing >>= 1;
         b->tries = 0;
         b->done++;
         if (mode == RUN_AGAIN)
@@ -465,7 +463,8 @@ static bool run_batch(struct shard *s, struct batch *b, enum run_mode mode, stru
             defer(s, &later, &r, record);
         if (outcome == WAITS_FOR_ROOM && b->is_cold) {
             b->position = b->requests.size - left.size;
-            b->asked = --b->done;
+            b->done--;
+            b->ahead.left = 0;
             break;
         }
     }

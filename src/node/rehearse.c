@@ -132,7 +132,7 @@ static bool begin(void *context, struct rehearsal *rehearsal)
     s->rehearsals.begun++;
     s->rehearsals.probe_us = s->now_us + PROBE_US;
     j->job.place = ++*j->awaited.rows;
-    fetch_submit(s, j->awaited, &j->job);
+    fetch_submit(s, j->awaited, &j->job, false);
     return s->rehearsals.count < REHEARSALS_MAX; /* a probe is of a whole request or entry */
 }
 

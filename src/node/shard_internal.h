@@ -430,7 +430,7 @@ struct awaited {
 bool fetch_if_quick(struct shard *s, struct bytes key, uint32_t *found);
 void fetch_for(struct shard *s, struct bytes key, struct awaited awaited); /* by a reader */
 bool fetch_may_begin(const struct shard *s);
-void fetch_submit(struct shard *s, struct awaited awaited, struct job *job);
+void fetch_submit(struct shard *s, struct awaited awaited, struct job *job, bool is_quick);
 void fetch_arrived(struct shard *s, struct awaited awaited);
 
 /* Around reads of the store, in any thread: all of their time in us, if they slept at all. */
