@@ -10,6 +10,7 @@ from shim import HANG, LIE, SYNC, BadDisk
 from snapshot_tests import wait_for
 
 QUIET_SECONDS = 0.06  # three times CONSENSUS_LATELY_US
+IN_ONE_THREAD = (*ONE_LEADER, "--io-threads", "1")  # beside I/O threads the log writer makes all syncs
 
 
 def in_place(node: Node) -> int:
@@ -56,7 +57,7 @@ def only_who_has_nothing_but_writes_syncs_in_place() -> None:
             assert [client.receive() for _ in range(100)][-1] == 100 * (batch + 1)
         counts = [in_place(node) - count for node, count in zip(cluster.nodes, before)]
         assert max(counts) < 50, counts
-    with_bad_disks(scenario, options=ONE_LEADER)
+    with_bad_disks(scenario, options=IN_ONE_THREAD)
 
 
 def with_one_thread_no_sync_is_in_place() -> None:
@@ -138,7 +139,7 @@ def clients_are_served_while_a_sync_in_place_hangs() -> None:
             assert any(hang_in_place(cluster, choose(), lambda: None) for _ in range(10)), "none was in place"
         cluster.check_equal()
         cluster.check_logs()
-    with_bad_disks(scenario, options=ONE_LEADER)
+    with_bad_disks(scenario, options=IN_ONE_THREAD)
 
 
 def a_node_begins_to_stop_while_its_sync_hangs() -> None:
@@ -153,7 +154,7 @@ def a_node_begins_to_stop_while_its_sync_hangs() -> None:
         assert victim.process.wait(20) == 0
         victim.start()
         cluster.check_equal()
-    with_bad_disks(scenario, options=ONE_LEADER)
+    with_bad_disks(scenario, options=IN_ONE_THREAD)
 
 
 def the_threads_change_places_again_and_again() -> None:
