@@ -212,6 +212,7 @@ void conn_push(struct conn *c, struct bytes bytes)
     if (c->state == CONN_CLOSED)
         return;
     slots_add_push(c, bytes);
+    conn_socket_pushed(c);
     conn_note_output(c);
 }
 

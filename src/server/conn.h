@@ -137,6 +137,7 @@ struct conn {
     size_t returned_bytes;            /* of out: a link gave them back, and they are counted */
     uint64_t reads, pipelines, pipelined;   /* those with requests, and how many these were */
     uint64_t soft_limit_since_us;     /* 0 = below */
+    uint64_t stays_until_us;          /* it moves to no I/O thread before */
     uint64_t redirected_us;           /* when it was last told MOVED (shed.h) */
     bool delays_stop;                 /* the late reply of a write may be unsent */
     bool lost_reply;                  /* one was larger than conn_output_max() */
@@ -220,6 +221,8 @@ void conn_socket_open(struct conn *c);  /* its stream is there */
 void conn_socket_close(struct conn *c); /* and the stream */
 /* Moves it to an I/O thread, or back, if it is in the wrong place. */
 void conn_socket_place(struct conn *c);
+/* After a push: with much unsent it leaves its I/O thread. */
+void conn_socket_pushed(struct conn *c);
 /* Of each: whether the connection wants to hear of it. */
 void conn_watch_input(struct conn *c, bool wanted);
 void conn_watch_room(struct conn *c, bool wanted); /* for output, after each write that had none */

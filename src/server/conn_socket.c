@@ -4,7 +4,8 @@
  *             conn_socket_place(): the data loop has much to do
  *   data loop --------------------------------------------------> I/O thread
  *             <-------------------------------------------------- IO_RETURNED
- *             conn_socket_place(): it has little to do */
+ *             conn_socket_place(): it has little to do
+ *             conn_socket_pushed(): a link is too narrow */
 
 #include "base/clock.h"
 #include "server/conn.h"
@@ -19,6 +20,7 @@
 /* What is left of the data loop's load when others read and write; with a reserve, so that
  * connections do not move to and fro. */
 #define LOAD_FALLS 5
+#define STAY_US 1000000 /* with the data loop, after pushes have piled up */
 
 static void on_readable(evutil_socket_t fd, short what, void *context)
 {
@@ -146,7 +148,8 @@ void conn_socket_place(struct conn *c)
 {
     struct server *s = c->server;
     const bool is_away = c->stream.link != NULL;
-    const bool belongs_away = s->io_load.is_high && io_threads_wanted(s->io) > 0;
+    const bool belongs_away =
+        s->io_load.is_high && io_threads_wanted(s->io) > 0 && s->now_us >= c->stays_until_us;
     const bool is_logging_in = c->first != NULL && c->first->kind == SLOT_CERTIFICATE;
     if (is_away && (!belongs_away || io_link_is_misplaced(c->stream.link))) {
         io_link_return(c->stream.link);
@@ -155,6 +158,17 @@ void conn_socket_place(struct conn *c)
         io_link_open(s->io, &c->stream, c);
         conn_note_output(c);
     }
+}
+
+/* A link passes LINK_BYTES_MAX in a turn, a socket megabytes. Replies slow down who asks for them,
+ * but nothing slows publishers: a client that reads at once would reach its output limit. */
+void conn_socket_pushed(struct conn *c)
+{
+    if (c->out.size + c->parked_bytes <= LINK_BYTES_MAX)
+        return;
+    c->stays_until_us = c->server->now_us + STAY_US;
+    if (c->stream.link != NULL)
+        io_link_return(c->stream.link);
 }
 
 static void take_back(struct conn *c, const struct io_rest *rest)

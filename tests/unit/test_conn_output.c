@@ -2,11 +2,13 @@
 
 #include "test.h"
 
+#include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "conn_world.h"
+#include "server/io_threads.h"
 #include "server/route.h"
 
 /* What has come to a client so far, in the middle of a turn. */
@@ -219,6 +221,47 @@ static void pushes_pass_a_reply_that_was_begun_and_waits(void **state)
     assert_int_equal(w->conn->parked_bytes, 0);
 }
 
+/* All that the next turn which sends anything has sent. */
+static size_t take_a_turn_s_bytes(struct world *w)
+{
+    size_t size = 0;
+    do
+        turn(w);
+    while (poll(&(struct pollfd){.fd = w->client, .events = POLLIN}, 1, 100) == 0);
+    for (ssize_t got; (got = recv(w->client, w->output, OUTPUT_MAX, 0)) > 0;)
+        size += (size_t)got;
+    return size;
+}
+
+/* Each turn has more for it than a link takes, and less than its socket does. It goes on asking. */
+static void a_client_at_an_io_thread_keeps_up_with_its_pushes(void **state)
+{
+    static const uint8_t message[LINK_BYTES_MAX * 3 / 2];
+    struct world *w = *state;
+    struct server *s = w->server;
+    s->config.output_limits[CLIENT_NORMAL].hard_bytes = 8 * sizeof(message);
+    s->io = io_threads_new(s->loop, conn_socket_hear);
+    io_threads_set(s->io, 1);
+    s->io_load.is_high = true;
+    send_text(w, "\r\n");
+    assert_non_null(w->conn->stream.link);
+    size_t left = 0;
+    for (int i = 0; i < 100 && s->conn_count == 1; i++) {
+        conn_push(w->conn, bytes_of(message, sizeof(message)));
+        conn_make_ready(w->conn);
+        left += sizeof(message);
+        left -= take_a_turn_s_bytes(w);
+    }
+    assert_int_equal(s->stats.output_limit_closes, 0);
+    while (left > 0)
+        left -= take_a_turn_s_bytes(w);
+    s->now_us += 60000000;
+    send_text(w, "\r\n");
+    assert_non_null(w->conn->stream.link);
+    conns_close(s);
+    io_threads_free(s->io);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,6 +277,7 @@ int main(void)
         TEST(the_memory_of_a_large_reply_is_freed_by_a_worker),
         TEST(reads_and_a_node_alone_wait_for_the_end_of_the_turn),
         TEST(a_client_that_is_gone_is_closed_at_the_end_of_the_turn),
+        TEST(a_client_at_an_io_thread_keeps_up_with_its_pushes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
