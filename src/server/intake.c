@@ -20,9 +20,10 @@ static struct conn *first(const struct intake *i)
     return node == NULL ? NULL : container_of(node, struct conn, intake_node);
 }
 
+/* One that is blocked holds a few reads at most, and as the first it might wait for ever. */
 static bool is_large(const struct conn *c)
 {
-    return c->in.size > CONN_READ_SIZE && c->state != CONN_CLOSED;
+    return c->in.size > CONN_READ_SIZE && c->state != CONN_CLOSED && c->blocked == NULL;
 }
 
 void intake_note(struct conn *c)

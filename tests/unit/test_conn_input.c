@@ -2,7 +2,9 @@
 
 #include "test.h"
 
+#include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "conn_world.h"
 #include "runtime/loop.h"
@@ -144,6 +146,36 @@ static void a_write_whose_connection_was_closed_meanwhile_never_comes(void **sta
     assert_int_equal(fake.count, 0);
 }
 
+/* A request that lacks its end, in the connection's own buffer. */
+static void send_large_part(struct world *w, int client)
+{
+    static const char head[] = "*2\r\n$3\r\nGET\r\n$1000000\r\n", part[CONN_READ_SIZE / 2];
+    assert_int_equal(send(client, head, strlen(head), 0), strlen(head));
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(send(client, part, sizeof(part), 0), sizeof(part));
+        turn(w);
+    }
+}
+
+/* The large request may be the very push that it waits for. */
+static void a_client_that_waits_for_others_holds_up_no_large_request(void **state)
+{
+    struct world *w = *state;
+    int other;
+    struct conn *const pusher = connect_one(w->server, &other);
+    send_text(w, "BLPOP a 0\r\n");
+    slot_block(w->conn->first);
+    send_large_part(w, w->client);
+    assert_true(w->conn->in.size > CONN_READ_SIZE);
+    send_large_part(w, other);
+    w->server->intake.bytes += INTAKE_BYTES_MAX;
+    const size_t before = pusher->in.size;
+    assert_int_equal(send(other, "x", 1, 0), 1);
+    turn(w);
+    assert_int_equal(pusher->in.size, before + 1);
+    close(other);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +186,7 @@ int main(void)
         TEST(a_transaction_that_is_being_prepared_outlasts_the_end_of_input),
         TEST(a_write_whose_connection_was_closed_meanwhile_never_comes),
         cmocka_unit_test(a_transaction_may_have_a_hundred_thousand_commands),
+        TEST(a_client_that_waits_for_others_holds_up_no_large_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
