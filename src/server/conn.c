@@ -256,6 +256,12 @@ bool conn_may_take_requests(const struct conn *c)
     return c->state == CONN_OPEN && c->slot_count < CONN_SLOTS_MAX && outlet_may_take(c);
 }
 
+void conn_go_on(struct conn *c)
+{
+    if ((c->waits || !c->reads_enabled) && conn_may_take_requests(c))
+        conn_make_ready(c);
+}
+
 /* Requests out of input; returns how many bytes are used up. *more: stopped by the share of a turn,
  * not by the input. */
 static size_t parse(struct conn *c, struct bytes input, bool *more)
@@ -573,6 +579,8 @@ void conns_cron(struct server *s)
             conn_lose(c);
             continue;
         }
+        if (c->out.size >= CONN_READ_SIZE) /* the replies of others may have gone (outlet.h) */
+            conn_go_on(c);
         if (c->out.size + c->parked_bytes > 0)
             conn_check_output(c);
         else if (idle_ms > 2000 && c->out.capacity > 0) {

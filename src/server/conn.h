@@ -187,6 +187,7 @@ void conn_forget_listening(struct conn *c); /* subscriptions, tracking, MONITOR 
 /* Whose output-buffer limit is its; what CLIENT LIST calls its type. */
 enum client_class conn_class(const struct conn *c);
 bool conn_may_take_requests(const struct conn *c);
+void conn_go_on(struct conn *c); /* if it has stopped taking them, and may again */
 struct conn *conn_by_id(struct server *s, uint64_t id);
 
 /* The turn: reads and parses those that are ready. True = some have more to do at once. */

@@ -124,8 +124,7 @@ static void conn_send(struct conn *c)
         conn_watch_room(c, true);
         conn_check_output(c);
     }
-    if (c->state != CONN_CLOSED && (c->waits || !c->reads_enabled) && conn_may_take_requests(c))
-        conn_make_ready(c);
+    conn_go_on(c);
 }
 
 static bool may_send_early(const struct conn *c)

@@ -9,6 +9,7 @@
 
 #include "conn_world.h"
 #include "server/io_threads.h"
+#include "server/outlet.h"
 #include "server/route.h"
 
 /* What has come to a client so far, in the middle of a turn. */
@@ -262,6 +263,24 @@ static void a_client_at_an_io_thread_keeps_up_with_its_pushes(void **state)
     io_threads_free(s->io);
 }
 
+/* Most libraries send a whole pipeline before they read: no write to this one will succeed. */
+static void a_client_is_read_again_when_the_replies_of_others_have_gone(void **state)
+{
+    static const uint8_t unread[16 * CONN_READ_SIZE];
+    struct world *w = *state;
+    conn_push(w->conn, bytes_of(unread, sizeof(unread)));
+    turn(w);
+    w->server->unsent_bytes += OUTLET_BYTES_MAX;
+    send_text(w, "GET a\r\n");
+    conns_cron(w->server);
+    turn(w);
+    assert_int_equal(fake.count, 0);
+    w->server->unsent_bytes -= OUTLET_BYTES_MAX;
+    conns_cron(w->server);
+    turn(w);
+    assert_int_equal(fake.count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +297,7 @@ int main(void)
         TEST(reads_and_a_node_alone_wait_for_the_end_of_the_turn),
         TEST(a_client_that_is_gone_is_closed_at_the_end_of_the_turn),
         TEST(a_client_at_an_io_thread_keeps_up_with_its_pushes),
+        TEST(a_client_is_read_again_when_the_replies_of_others_have_gone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
