@@ -87,6 +87,8 @@ static bool write_output(struct conn *c)
         c->active_ms = c->server->now_ms;
         buf_consume(&c->out, (size_t)sent);
     }
+    if (c->out.size + c->parked_bytes == 0) /* conn_check_output() sees only those with some */
+        c->soft_limit_since_us = 0;
     c->delays_stop = conn_delays_stop(c);
     if (c->out.size == 0 && c->out.capacity > OUT_MEMORY_KEPT)
         outlet_release(c);

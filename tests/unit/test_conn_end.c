@@ -217,6 +217,19 @@ static void a_soft_limit_does_not_follow_the_wall_clock(void **state)
     assert_int_equal(c->state, CONN_CLOSED);
 }
 
+static void a_soft_limit_counts_anew_after_all_was_sent(void **state)
+{
+    struct world *w = *state;
+    w->server->config.output_limits[CLIENT_NORMAL] =
+        (struct output_limit){.soft_bytes = 1, .soft_seconds = 1};
+    for (int i = 0; i < 2; i++) {
+        w->server->now_us += 2000000;
+        conn_push(w->conn, BYTES("+burst\r\n"));
+        conn_check_output(w->conn);
+        assert_string_equal(received(w), "+burst\r\n");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +245,7 @@ int main(void)
         TEST(who_is_paused_is_not_idle),
         TEST(a_pause_does_not_follow_the_wall_clock),
         TEST(a_soft_limit_does_not_follow_the_wall_clock),
+        TEST(a_soft_limit_counts_anew_after_all_was_sent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
