@@ -230,6 +230,10 @@ void conn_watch_room(struct conn *c, bool wanted); /* for output, after each wri
 void conn_watch_end(struct conn *c, bool wanted);
 /* Asked of those alone that are not read: blocked with much input behind, or at its end. */
 bool conn_socket_has_failed(const struct conn *c);
+/* What it waits for has come, and the next turn will hear of it. Asked before a client is closed
+ * for doing nothing: it may be the data loop that stood still. */
+bool conn_socket_has_input(const struct conn *c);
+bool conn_socket_has_room(const struct conn *c);
 /* Ten times a second: whether connections belong at I/O threads. */
 void conns_look_at_load(struct server *s);
 /* From an I/O thread: io_tell of io_threads.h. */

@@ -11,6 +11,7 @@
 #include "server/conn.h"
 
 #include <event2/event.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include "runtime/loop.h"
@@ -112,6 +113,25 @@ bool conn_socket_has_failed(const struct conn *c)
     if (c->stream.link != NULL)
         return io_link_has_failed(c->stream.link);
     return getsockopt(c->stream.fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0 || error != 0;
+}
+
+static bool is_ready_for(const struct conn *c, short events)
+{
+    return poll(&(struct pollfd){.fd = c->stream.fd, .events = events}, 1, 0) > 0;
+}
+
+bool conn_socket_has_input(const struct conn *c)
+{
+    const struct io_link *link = c->stream.link;
+    return c->reads_enabled &&
+           (is_ready_for(c, POLLIN) || (link != NULL && io_link_has_input(link)));
+}
+
+bool conn_socket_has_room(const struct conn *c)
+{
+    const struct io_link *link = c->stream.link;
+    return c->writes_enabled &&
+           (is_ready_for(c, POLLOUT) || (link != NULL && !io_link_is_writing(link)));
 }
 
 /* --- I/O threads ------------------------------------------------------------------------------ */

@@ -65,7 +65,7 @@ static void judge_first(struct server *s)
     if (c->in.size != i->first_size || c->waits) {
         i->first_size = c->in.size;
         i->first_us = s->now_us;
-    } else if (s->now_us >= i->first_us + STALL_US) {
+    } else if (s->now_us >= i->first_us + STALL_US && !conn_socket_has_input(c)) {
         log_warn("client", "closing a client that stopped in the middle of a large request, while"
                  " others wait for the memory", "id=%llu addr=%s bytes=%zu",
                  (unsigned long long)c->id, c->address, c->in.size);

@@ -141,6 +141,11 @@ bool io_link_await(struct io_link *l)
            away == BUFFER_AWAITED;
 }
 
+bool io_link_has_input(const struct io_link *l)
+{
+    return atomic_load(&l->input) != BUFFER_AWAY;
+}
+
 bool io_link_is_writing(const struct io_link *l)
 {
     return (l->orders & ORDER_WRITE) != 0 || !has_output(l);

@@ -80,6 +80,7 @@ void io_link_return(struct io_link *l);
 bool io_link_is_misplaced(const struct io_link *l); /* its thread is to have fewer, or none */
 /* Where a write found no room: IO_ROOM comes. false: there is room by now. */
 bool io_link_await(struct io_link *l);
+bool io_link_has_input(const struct io_link *l);  /* perhaps before IO_INPUT has come */
 bool io_link_is_writing(const struct io_link *l); /* it has bytes that the socket has not taken */
 /* Before it is closed: io_threads_delay_stop() holds until it has written all, or given up. */
 void io_link_delay_stop(struct io_link *l);

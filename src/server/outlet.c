@@ -99,7 +99,8 @@ void outlet_cron(struct server *s)
     for (; node != NULL && s->unsent_bytes > OUTLET_BYTES_MAX; node = next) {
         next = queue_next(&s->conns, node);
         struct conn *c = container_of(node, struct conn, node);
-        if (c->out.size > CONN_READ_SIZE && s->now_us > c->sent_us + STALL_US)
+        if (c->out.size > CONN_READ_SIZE && s->now_us > c->sent_us + STALL_US &&
+            !conn_socket_has_room(c))
             close_one(c, "it takes nothing");
     }
 }

@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "conn_world.h"
+#include "runtime/loop.h"
+#include "server/io_threads.h"
 #include "server/pause.h"
 
 /* Closed with bytes unread, its socket sends a reset. */
@@ -230,6 +232,26 @@ static void a_soft_limit_counts_anew_after_all_was_sent(void **state)
     }
 }
 
+static void who_has_asked_while_the_loop_stood_still_is_not_idle(void **state)
+{
+    struct world *w = *state;
+    struct server *s = w->server;
+    s->io = io_threads_new(s->loop, conn_socket_hear);
+    for (size_t threads = 0; threads < 2; threads++) {
+        io_threads_set(s->io, threads);
+        s->io_load.is_high = true;
+        send_text(w, "\r\n");
+        assert_int_equal(w->conn->stream.link != NULL, threads);
+        assert_int_equal(send(w->client, "\r\n", 2, 0), 2);
+        while (threads > 0 && io_threads_sleep(s->io, false))
+            loop_nap(1000);
+        let_timeout_pass(w);
+        assert_int_equal(s->conn_count, 1);
+    }
+    conns_close(s);
+    io_threads_free(s->io);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -246,6 +268,7 @@ int main(void)
         TEST(a_pause_does_not_follow_the_wall_clock),
         TEST(a_soft_limit_does_not_follow_the_wall_clock),
         TEST(a_soft_limit_counts_anew_after_all_was_sent),
+        TEST(who_has_asked_while_the_loop_stood_still_is_not_idle),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -176,6 +176,25 @@ static void a_client_that_waits_for_others_holds_up_no_large_request(void **stat
     close(other);
 }
 
+static void who_has_sent_on_while_the_loop_stood_still_stays(void **state)
+{
+    struct world *w = *state;
+    struct server *s = w->server;
+    send_large_part(w, w->client);
+    s->intake.bytes += INTAKE_BYTES_MAX;
+    s->intake.is_over = true;
+    intake_turn(s);
+    s->now_us += 60000000;
+    assert_int_equal(send(w->client, "x", 1, 0), 1);
+    intake_turn(s);
+    assert_int_equal(s->conn_count, 1);
+    turn(w);
+    intake_turn(s);
+    s->now_us += 60000000;
+    intake_turn(s);
+    assert_int_equal(s->conn_count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -187,6 +206,7 @@ int main(void)
         TEST(a_write_whose_connection_was_closed_meanwhile_never_comes),
         cmocka_unit_test(a_transaction_may_have_a_hundred_thousand_commands),
         TEST(a_client_that_waits_for_others_holds_up_no_large_request),
+        TEST(who_has_sent_on_while_the_loop_stood_still_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -281,6 +281,24 @@ static void a_client_is_read_again_when_the_replies_of_others_have_gone(void **s
     assert_int_equal(fake.count, 1);
 }
 
+static void who_has_read_while_the_loop_stood_still_stays(void **state)
+{
+    static const uint8_t unread[32 * CONN_READ_SIZE];
+    struct world *w = *state;
+    struct server *s = w->server;
+    conn_push(w->conn, bytes_of(unread, sizeof(unread)));
+    turn(w);
+    s->unsent_bytes += OUTLET_BYTES_MAX;
+    s->now_us = w->conn->sent_us + 60000000;
+    assert_true(recv(w->client, w->output, OUTPUT_MAX, 0) > 0);
+    outlet_cron(s);
+    assert_int_equal(s->conn_count, 1);
+    turn(w);
+    s->now_us = w->conn->sent_us + 60000000;
+    outlet_cron(s);
+    assert_int_equal(s->conn_count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -298,6 +316,7 @@ int main(void)
         TEST(a_client_that_is_gone_is_closed_at_the_end_of_the_turn),
         TEST(a_client_at_an_io_thread_keeps_up_with_its_pushes),
         TEST(a_client_is_read_again_when_the_replies_of_others_have_gone),
+        TEST(who_has_read_while_the_loop_stood_still_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
