@@ -23,6 +23,7 @@
 #include "resp/resp_read.h"
 #include "runtime/stream.h"
 #include "server/confirm.h"
+#include "server/io_threads.h"
 #include "server/pubsub.h"
 #include "server/session.h"
 #include "server/tracking.h"
@@ -138,6 +139,7 @@ struct conn {
     uint64_t reads, pipelines, pipelined;   /* those with requests, and how many these were */
     uint64_t soft_limit_since_us;     /* 0 = below */
     uint64_t stays_until_us;          /* it moves to no I/O thread before */
+    struct io_work io_work;
     uint64_t redirected_us;           /* when it was last told MOVED (shed.h) */
     bool delays_stop;                 /* the late reply of a write may be unsent */
     bool lost_reply;                  /* one was larger than conn_output_max() */

@@ -171,11 +171,11 @@ void conn_socket_place(struct conn *c)
     const bool belongs_away =
         s->io_load.is_high && io_threads_wanted(s->io) > 0 && s->now_us >= c->stays_until_us;
     const bool is_logging_in = c->first != NULL && c->first->kind == SLOT_CERTIFICATE;
-    if (is_away && (!belongs_away || io_link_is_misplaced(c->stream.link))) {
+    if (is_away && (!belongs_away || !io_link_may_stay(c->stream.link, &c->io_work))) {
         io_link_return(c->stream.link);
     } else if (!is_away && belongs_away && c->state < CONN_CLOSING && !is_logging_in) {
         watch_all(c, false);
-        io_link_open(s->io, &c->stream, c);
+        io_link_open(s->io, &c->stream, c, &c->io_work);
         conn_note_output(c);
     }
 }

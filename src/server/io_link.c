@@ -2,7 +2,8 @@
 
 #include "server/io_threads_internal.h"
 
-#define CLIENTS_UNEVEN 2 /* that a thread may have more than its share */
+#define UNEVEN_PART 8   /* of its share of turns: so much more a thread may have, */
+#define UNEVEN_TURNS 64 /* and so many */
 
 static void order(struct io_link *l, unsigned what)
 {
@@ -91,13 +92,28 @@ static void link_close(struct stream *s)
     s->link = NULL;
 }
 
-void io_link_open(struct io_threads *io, struct stream *stream, void *owner)
+static struct io_thread *least_busy(const struct io_threads *io)
 {
-    static const struct stream_ops ops = {link_read, link_write, link_close};
     struct io_thread *t = io->threads[0];
     for (size_t i = 1; i < io->active; i++)
-        if (io->threads[i]->figures.clients < t->figures.clients)
+        if (io->threads[i]->turns < t->turns)
             t = io->threads[i];
+    return t;
+}
+
+static void count_turn(struct io_threads *io, struct io_work *work)
+{
+    work->turns = (work->turns >> MIN(io->looks - work->looks, 63)) + 1;
+    work->looks = io->looks;
+    io->turns++;
+}
+
+void io_link_open(struct io_threads *io, struct stream *stream, void *owner, struct io_work *work)
+{
+    static const struct stream_ops ops = {link_read, link_write, link_close};
+    struct io_thread *t = least_busy(io);
+    count_turn(io, work);
+    t->turns += work->turns;
     struct io_link *l = xcalloc(1, sizeof(*l));
     l->thread = t;
     l->stream = stream;
@@ -109,7 +125,6 @@ void io_link_open(struct io_threads *io, struct stream *stream, void *owner)
     stream->link = l;
     stream->has_more = false;
     t->figures.clients++;
-    io->clients++;
     order(l, ORDER_OPEN);
 }
 
@@ -121,11 +136,24 @@ void io_link_return(struct io_link *l)
     l->is_leaving = true;
 }
 
-bool io_link_is_misplaced(const struct io_link *l)
+/* The number of connections says little: most of a pool's are idle. One leaves only for a thread
+ * that has less to do than its own has without it, so a lone busy one stays. */
+bool io_link_may_stay(struct io_link *l, struct io_work *work)
 {
-    const struct io_thread *t = l->thread;
-    return t->number > t->all->active ||
-           t->figures.clients > t->all->clients / t->all->active + CLIENTS_UNEVEN;
+    struct io_thread *t = l->thread;
+    struct io_threads *io = t->all;
+    if (l->is_leaving)
+        return true;
+    count_turn(io, work);
+    t->turns++;
+    const uint64_t without = t->turns - MIN(t->turns, work->turns);
+    if (t->number <= io->active) {
+        const uint64_t share = io->turns / io->active, margin = share / UNEVEN_PART + UNEVEN_TURNS;
+        if (t->turns <= share + margin || without <= least_busy(io)->turns + margin)
+            return true;
+    }
+    t->turns = without;
+    return false;
 }
 
 bool io_link_await(struct io_link *l)
@@ -176,7 +204,6 @@ static void free_link(struct io_link *l)
 {
     CHECK(l->orders == 0);
     l->thread->figures.clients--;
-    l->thread->all->clients--;
     l->thread->all->unfinished -= l->is_unfinished;
     l->thread->all->delaying -= l->delays_stop;
     buf_clear(&l->in);

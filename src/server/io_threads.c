@@ -125,8 +125,12 @@ size_t io_threads_by_setting(uint64_t setting)
 void io_threads_adapt(struct io_threads *io, uint64_t now_us, bool are_all)
 {
     uint64_t all_us = 0;
-    for (size_t i = 0; i < io->started; i++)
+    for (size_t i = 0; i < io->started; i++) {
         all_us += thread_cpu_us(io->threads[i]->thread);
+        io->threads[i]->turns /= 2;
+    }
+    io->turns /= 2;
+    io->looks++;
     const uint64_t since_us = MAX(now_us - io->looked_us, 1);
     const uint64_t percent = (all_us - MIN(all_us, io->cpu_us)) * 100 / since_us;
     io->cpu_us = all_us;

@@ -73,11 +73,18 @@ void io_threads_give(struct io_threads *io);
 bool io_threads_sleep(struct io_threads *io, bool dozes);
 void io_threads_awake(struct io_threads *io);
 
-/* The thread with the fewest connections takes the socket; stream reads and writes through it. */
-void io_link_open(struct io_threads *io, struct stream *stream, void *owner);
+/* What a connection gives its thread to do: its turns, which are halved by each io_threads_adapt().
+ * It goes along from thread to thread. Zero at first. */
+struct io_work {
+    uint64_t turns;
+    uint64_t looks; /* of io_threads_adapt(), when they were counted */
+};
+/* The thread with the least work takes the socket; stream reads and writes through it. */
+void io_link_open(struct io_threads *io, struct stream *stream, void *owner, struct io_work *work);
+/* Counts a turn of its connection. false: its thread is to have less work, or none; return it. */
+bool io_link_may_stay(struct io_link *l, struct io_work *work);
 /* The thread is to give it back: IO_RETURNED comes. Until then nothing can be written. */
 void io_link_return(struct io_link *l);
-bool io_link_is_misplaced(const struct io_link *l); /* its thread is to have fewer, or none */
 /* Where a write found no room: IO_ROOM comes. false: there is room by now. */
 bool io_link_await(struct io_link *l);
 bool io_link_has_input(const struct io_link *l);  /* perhaps before IO_INPUT has come */

@@ -91,6 +91,7 @@ struct io_thread {
     /* the data loop's */
     struct notes giving;
     struct io_thread_figures figures;
+    uint64_t turns; /* of its connections, as in struct io_work */
 
     /* its own */
     struct notes telling;
@@ -107,8 +108,9 @@ struct io_threads {
     size_t wanted;              /* that may take connections */
     size_t active;              /* of them: that do */
     uint64_t cpu_us, looked_us; /* of all, at the last look */
-    uint64_t clients;           /* of all threads */
-    uint64_t unfinished;        /* of them */
+    uint64_t looks;             /* so far */
+    uint64_t turns;             /* of all connections, also those between two threads */
+    uint64_t unfinished;        /* links of all threads */
     uint64_t delaying;          /* io_link_delay_stop() */
     struct notes taken;
     const void *spared;     /* io_threads_spare() */

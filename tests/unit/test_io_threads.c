@@ -16,6 +16,7 @@ struct world {
     struct loop *loop;
     struct io_threads *io;
     struct stream stream;
+    struct io_work work;
     int client;
     unsigned news;         /* that came */
     struct buf in, unsent; /* of what was under way at its return */
@@ -42,7 +43,7 @@ static void begin(struct world *w, size_t threads)
     w->io = io_threads_new(w->loop, tell);
     io_threads_set(w->io, threads);
     stream_tcp_init(&w->stream, ends[1]);
-    io_link_open(w->io, &w->stream, w);
+    io_link_open(w->io, &w->stream, w, &w->work);
 }
 
 static void end(struct world *w)
@@ -155,7 +156,7 @@ static void one_client_does_not_keep_a_loop_from_dozing_and_many_do(void **state
         clients[i] = ends[0];
         assert_int_equal(send(clients[i], "a", 1, 0), 1);
         stream_tcp_init(&streams[i], ends[1]);
-        io_link_open(w.io, &streams[i], &w);
+        io_link_open(w.io, &streams[i], &w, &(struct io_work){0});
     }
     io_threads_give(w.io);
     while (io_threads_sleep(w.io, true) && clock_boot_us() < deadline_us)
@@ -273,10 +274,117 @@ static void a_thread_that_is_not_wanted_any_more_has_misplaced_links(void **stat
     (void)state;
     struct world w;
     begin(&w, 2);
-    assert_false(io_link_is_misplaced(w.stream.link));
+    assert_true(io_link_may_stay(w.stream.link, &w.work));
     io_threads_set(w.io, 0);
-    assert_true(io_link_is_misplaced(w.stream.link));
+    assert_false(io_link_may_stay(w.stream.link, &w.work));
     end(&w);
+}
+
+/* --- who has which connection ----------------------------------------------------------------- */
+
+enum { POOL = 200, THREADS = 3 };
+
+struct pool {
+    struct world world;
+    struct stream streams[POOL];
+    struct io_work works[POOL];
+    int clients[POOL];
+    bool leaves[POOL];
+    uint64_t turns[THREADS], moves; /* since the last look */
+};
+
+/* All connections are at the first of several threads. */
+static void pool_begin(struct pool *p)
+{
+    *p = (struct pool){0};
+    begin(&p->world, THREADS);
+    for (int i = 0; i < POOL; i++) {
+        int ends[2];
+        assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+        p->clients[i] = ends[0];
+        stream_tcp_init(&p->streams[i], ends[1]);
+        io_link_open(p->world.io, &p->streams[i], &p->world, &p->works[i]);
+        assert_int_equal(io_link_thread(p->streams[i].link), 1);
+    }
+}
+
+static void pool_end(struct pool *p)
+{
+    for (int i = 0; i < POOL; i++) {
+        stream_close(&p->streams[i]);
+        close(p->clients[i]);
+    }
+    end(&p->world);
+}
+
+static void pool_turn(struct pool *p, int i)
+{
+    struct stream *stream = &p->streams[i];
+    if (stream->link == NULL) {
+        io_link_open(p->world.io, stream, &p->world, &p->works[i]);
+    } else if (!io_link_may_stay(stream->link, &p->works[i])) {
+        io_link_return(stream->link);
+        p->leaves[i] = true;
+        p->moves++;
+    }
+    p->turns[io_link_thread(stream->link) - 1]++;
+}
+
+static void pool_take_back(struct pool *p)
+{
+    for (int i = 0; i < POOL; i++) {
+        while (p->leaves[i] && p->streams[i].link != NULL)
+            wait_for(&p->world, IO_RETURNED);
+        p->leaves[i] = false;
+    }
+}
+
+/* Between two looks the first busy connections have 100 turns each, the others seldom. */
+static void pool_run(struct pool *p, int busy, int seldom)
+{
+    for (int look = 0; look < 10; look++) {
+        io_threads_adapt(p->world.io, clock_boot_us(), true);
+        memset(p->turns, 0, sizeof(p->turns));
+        p->moves = 0;
+        for (int round = 0; round < 100; round++) {
+            for (int i = 0; i < POOL; i++)
+                if (i < busy || (i + round) % 100 < seldom)
+                    pool_turn(p, i);
+            pool_take_back(p);
+        }
+    }
+}
+
+static void threads_share_the_work_whatever_idle_connections_they_have(void **state)
+{
+    (void)state;
+    static const struct {
+        int busy, seldom;
+    } loads[] = {{30, 0}, {30, 1}, {3, 0}, {0, 50}};
+    for (size_t n = 0; n < ARRAY_COUNT(loads); n++) {
+        struct pool p;
+        pool_begin(&p);
+        pool_run(&p, loads[n].busy, loads[n].seldom);
+        const uint64_t share = (p.turns[0] + p.turns[1] + p.turns[2]) / THREADS;
+        for (int thread = 0; thread < THREADS; thread++)
+            assert_in_range(p.turns[thread], share * 2 / 3, share * 5 / 4);
+        assert_int_equal(p.moves, 0);
+        pool_end(&p);
+    }
+}
+
+static void connections_that_cannot_be_spread_evenly_come_to_rest(void **state)
+{
+    (void)state;
+    for (int busy = 1; busy <= 5; busy++) {
+        struct pool p;
+        pool_begin(&p);
+        pool_run(&p, busy, 0);
+        assert_int_equal(p.moves, 0);
+        for (int thread = 0; thread < THREADS; thread++)
+            assert_in_range(p.turns[thread], 100 * (busy / THREADS), 100 * ((busy + 2) / THREADS));
+        pool_end(&p);
+    }
 }
 
 int main(void)
@@ -290,6 +398,8 @@ int main(void)
         cmocka_unit_test(a_link_that_is_leaving_reads_nothing_more),
         cmocka_unit_test(a_closed_link_hears_nothing_of_a_socket_that_lives_on),
         cmocka_unit_test(a_thread_that_is_not_wanted_any_more_has_misplaced_links),
+        cmocka_unit_test(threads_share_the_work_whatever_idle_connections_they_have),
+        cmocka_unit_test(connections_that_cannot_be_spread_evenly_come_to_rest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
