@@ -32,4 +32,5 @@ tests_unit_test_base_real_LDADD = libbase.a $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/test_cgroup
 tests_unit_test_cgroup_SOURCES = tests/unit/test_cgroup.c tests/unit/kv_place.h tests/unit/test.h
 tests_unit_test_cgroup_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_cgroup_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=sched_getaffinity
 tests_unit_test_cgroup_LDADD = libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)

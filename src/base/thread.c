@@ -13,6 +13,7 @@
 
 /* As the main thread has it: scripts run in others, too. Without a limit glibc would give 2 MiB. */
 #define STACK_BYTES_MIN ((size_t)8 << 20)
+#define PROCESSORS_MAX 8192 /* of Linux, which refuses a set without room for all of its own */
 
 int thread_try_start(pthread_t *thread, const char *name, void *(*run)(void *), void *context)
 {
@@ -66,14 +67,14 @@ bool thread_raise_stack_limit(void)
 
 size_t thread_processors(void)
 {
-    cpu_set_t usable;
+    cpu_set_t usable[PROCESSORS_MAX / CPU_SETSIZE];
     static _Atomic uint64_t known_quota;
-    if (sched_getaffinity(0, sizeof(usable), &usable) != 0)
+    if (sched_getaffinity(0, sizeof(usable), usable) != 0)
         return 0;
     uint64_t quota = known_quota;
     if (quota == 0)
         known_quota = quota = cgroup_limits("").processors;
-    return (size_t)MIN((uint64_t)CPU_COUNT(&usable), quota);
+    return (size_t)MIN((uint64_t)CPU_COUNT_S(sizeof(usable), usable), quota);
 }
 
 uint64_t thread_cpu_us(pthread_t thread)

@@ -1,10 +1,14 @@
 /* test_cgroup.c -- limits of control groups, from trees as systemd and containers show them. */
 
+#define _GNU_SOURCE /* cpu_set_t */
 #include "test.h"
 
+#include <errno.h>
+#include <sched.h>
 #include <sys/stat.h>
 
 #include "base/cgroup.h"
+#include "base/thread.h"
 #include "kv_place.h"
 
 /* files: path, text, ..., NULL. */
@@ -61,12 +65,35 @@ static void there_may_be_no_limits(void **state)
     assert_int_equal(limits_of((const char *[]){NULL}).processors, UINT64_MAX);
 }
 
+int __wrap_sched_getaffinity(pid_t pid, size_t size, cpu_set_t *set);
+
+/* As a kernel that counts 2,048 processors, and lets the process have the last 64. */
+int __wrap_sched_getaffinity(pid_t pid, size_t size, cpu_set_t *set)
+{
+    (void)pid;
+    if (size < CPU_ALLOC_SIZE(2048)) {
+        errno = EINVAL;
+        return -1;
+    }
+    CPU_ZERO_S(size, set);
+    for (size_t i = 2048 - 64; i < 2048; i++)
+        CPU_SET_S(i, size, set);
+    return 0;
+}
+
+static void processors_are_counted_on_a_machine_of_thousands(void **state)
+{
+    (void)state;
+    assert_int_equal(thread_processors(), MIN(64, cgroup_limits("").processors));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_service_has_the_lowest_limit_on_its_path),
         cmocka_unit_test(a_container_of_version_1_sees_its_group_at_the_top),
         cmocka_unit_test(there_may_be_no_limits),
+        cmocka_unit_test(processors_are_counted_on_a_machine_of_thousands),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
