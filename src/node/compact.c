@@ -171,11 +171,30 @@ static void follow_backlog(struct consensus *c, const struct raft_status *at)
         k->backlog_bytes += entry_bytes(c, ++k->backlog_last);
 }
 
+static bool is_too_much(const struct consensus *c, uint64_t entries, uint64_t bytes, uint64_t least)
+{
+    return bytes > MAX(PINNED_LOGS * c->o.log_keep_bytes, least) || entries > LOG_ENTRIES_MAX / 2;
+}
+
 bool compact_is_too_much(const struct consensus *c, const struct raft_status *at, uint64_t bytes,
                          uint64_t least)
 {
-    return bytes > MAX(PINNED_LOGS * c->o.log_keep_bytes, least) ||
-           at->last_index - at->first_index > LOG_ENTRIES_MAX / 2;
+    return is_too_much(c, at->last_index - at->first_index, bytes, least);
+}
+
+uint64_t compact_bytes_behind(const struct consensus *c, const struct raft_status *at,
+                              raft_index index)
+{
+    uint64_t bytes = c->compaction.held_bytes;
+    for (raft_index i = at->first_index; i <= MIN(index, c->compaction.tail_last); i++)
+        bytes -= MIN(bytes, entry_bytes(c, i));
+    return bytes;
+}
+
+bool compact_lacks_too_much(const struct consensus *c, const struct raft_status *at,
+                            raft_index index, uint64_t least)
+{
+    return is_too_much(c, at->last_index - index, compact_bytes_behind(c, at, index), least);
 }
 
 static bool is_slow_member(const struct consensus *c, const struct raft_status *at, size_t i)

@@ -92,6 +92,7 @@ struct peer {
     bool snapshot_wanted;        /* the core asks for a transfer */
     uint32_t snapshots_refused;  /* in a row */
     uint64_t snapshot_after_us;  /* not before, then */
+    struct snapshot_pin pin;
     struct peer_build build;     /* while its control connection is up */
     uint64_t heard_us;           /* 0 = never */
     uint64_t up_us;              /* when its control connection came up last */

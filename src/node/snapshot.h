@@ -80,6 +80,14 @@ void snapshot_place(const struct consensus *c, struct snapshot_place *place);
 
 enum send_step { SEND_IDLE, SEND_FLUSH, SEND_CHECKPOINT, SEND_STREAM, SEND_CHECK, SEND_DROP };
 
+/* Of a peer that has taken a snapshot, and needs the log behind it. */
+struct snapshot_pin {
+    raft_index index; /* it has all up to here; 0: no pin */
+    raft_term term;
+    uint64_t until_us; /* unless it gets on */
+    uint64_t bytes;    /* of the snapshot */
+};
+
 /* One transfer at a time; other peers wait with snapshot_wanted. */
 struct snapshot_send {
     struct job job;
@@ -104,8 +112,6 @@ struct snapshot_send {
     uint64_t begun_us, heard_us, offered_us, moved_us;
     uint64_t budget, budget_us; /* bytes that may be sent now; when it was last filled */
     uint64_t log_bytes;         /* compaction.log_bytes when it began: bounds what it may pin */
-    raft_index pin;             /* after its end: what the peer still needs from the log */
-    uint64_t pin_until_us;
     uint64_t next_id, count;
     bool ended, ended_ok;       /* the peer said so */
     bool is_lone;               /* no other voter is known to have the state */
@@ -119,7 +125,7 @@ void snapshot_send_close(struct consensus *c);
 /* Whether another voter is known to have a state from which this log goes on. except: to a leader,
  * this one does not count; 0: all do. */
 bool snapshot_state_is_elsewhere(struct consensus *c, raft_node except);
-/* The transfer under way still needs the log from behind this index on; 0 = none does. */
+/* Who gets a snapshot, or has just got one, needs the log from behind this index on; 0 = none. */
 raft_index snapshot_send_pin(struct consensus *c, const struct raft_status *at);
 
 /* --- receiving -------------------------------------------------------------------------------- */
@@ -215,5 +221,10 @@ void compact_reclaim(struct consensus *c); /* gives disk space back, by the work
 /* Whether who needs so many bytes of the log is cut off: PINNED_LOGS times log-keep, or least. */
 bool compact_is_too_much(const struct consensus *c, const struct raft_status *at, uint64_t bytes,
                          uint64_t least);
+/* The same for a peer that has the log up to index. */
+bool compact_lacks_too_much(const struct consensus *c, const struct raft_status *at,
+                            raft_index index, uint64_t least);
+uint64_t compact_bytes_behind(const struct consensus *c, const struct raft_status *at,
+                              raft_index index); /* at the last tick */
 
 #endif

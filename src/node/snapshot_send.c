@@ -168,7 +168,7 @@ static void start(struct consensus *c)
     s->begun_us = c->now_us;
     s->term = c->term;
     s->id = c->boot << 32 | ++s->next_id;
-    s->acked = s->sent = s->pin = 0;
+    s->acked = s->sent = 0;
     s->heard_us = s->moved_us = c->now_us;
     s->offered_us = 0;
     s->ended = false;
@@ -203,6 +203,11 @@ static void drop(struct consensus *c)
     submit(c, drop_work);
 }
 
+static uint64_t linger_end_us(const struct consensus *c)
+{
+    return c->now_us + LINGER * election_us(c);
+}
+
 static void end(struct consensus *c, bool ok)
 {
     struct snapshot_send *s = &c->send;
@@ -214,8 +219,10 @@ static void end(struct consensus *c, bool ok)
         tell_core(c, s->to, ok);
     note_refusal(c, ok);
     s->count += ok;
-    s->pin = ok ? s->about.index : 0;
-    s->pin_until_us = c->now_us + LINGER * election_us(c);
+    struct peer *p = peer_find(c, s->to);
+    if (ok && p != NULL)
+        p->pin = (struct snapshot_pin){.index = s->about.index, .term = s->term,
+                                       .until_us = linger_end_us(c), .bytes = s->files.bytes};
     log_info("consensus", ok ? "a snapshot was sent" : "a snapshot was not taken",
              "node=%" PRIu64 " index=%" PRIu64 " bytes=%" PRIu64 " acknowledged=%" PRIu64, s->to,
              s->about.index, s->files.bytes, s->acked);
@@ -247,27 +254,36 @@ static void end_by_own_fault(struct consensus *c, const char *what)
         hand_over(c);
 }
 
-/* After the transfer the pin follows the peer as long as it moves: what was written meanwhile may
- * be more than log-keep, and the next transfer would end no better. */
+/* After the transfer the pin follows the peer as long as it moves, up to the entries that stay for
+ * all: what was written meanwhile may be more than those, and the next transfer would end no
+ * better. */
+static raft_index follow_peer(struct consensus *c, const struct raft_status *at, size_t i)
+{
+    struct peer *p = peer_find(c, at->peers[i].node);
+    if (p == NULL || p->pin.index == 0)
+        return 0;
+    struct snapshot_pin *pin = &p->pin;
+    const raft_index match = at->peers[i].match_index;
+    if (match > pin->index) {
+        pin->index = match;
+        pin->until_us = linger_end_us(c);
+    }
+    if (c->term != pin->term || c->now_us > pin->until_us ||
+        match + 1 >= c->compaction.tail_first ||
+        compact_lacks_too_much(c, at, pin->index, pin->bytes))
+        pin->index = 0;
+    return pin->index;
+}
+
 raft_index snapshot_send_pin(struct consensus *c, const struct raft_status *at)
 {
-    struct snapshot_send *s = &c->send;
-    if (s->step == SEND_STREAM)
-        return s->about.index;
-    if (s->pin == 0)
-        return 0;
-    if (!is_leader(c) || c->term != s->term || c->now_us > s->pin_until_us ||
-        pins_too_much(c, at)) {
-        s->pin = 0;
-        return 0;
+    raft_index lowest = c->send.step == SEND_STREAM ? c->send.about.index : 0;
+    for (size_t i = 0; is_leader(c) && i < at->peer_count; i++) {
+        const raft_index pin = follow_peer(c, at, i);
+        if (pin != 0 && (lowest == 0 || pin < lowest))
+            lowest = pin;
     }
-    for (size_t i = 0; i < at->peer_count; i++) {
-        if (at->peers[i].node != s->to || at->peers[i].match_index <= s->pin)
-            continue;
-        s->pin = at->peers[i].match_index;
-        s->pin_until_us = c->now_us + LINGER * election_us(c);
-    }
-    return s->pin;
+    return lowest;
 }
 
 /* --- the stream ------------------------------------------------------------------------------- */

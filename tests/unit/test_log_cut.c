@@ -1,5 +1,6 @@
 /* test_log_cut.c -- a follower cuts its log (node/compact.c) while its disk is slow: frames of a
- * leader by hand to one consensus half, and a log writer that writes when the test says so. */
+ * leader by hand to one consensus half, and a log writer that writes when the test says so. As a
+ * leader it keeps the log for peers, and waits for flushes, of states too large for any test. */
 
 #include "test.h"
 
@@ -13,7 +14,10 @@
 
 #define LEADER 1
 #define SELF 2
+#define LAGGARD 3
 #define TERM 3
+#define ELECTION_TICKS 2000
+#define ELECTION_S 20
 #define JOBS_MAX 256
 
 struct world {
@@ -154,7 +158,8 @@ static struct world *world_open(uint64_t log_keep_bytes, uint64_t terms_before)
         .inbox = w->inbox, .outbox = w->outbox,
         .clock = {w, wall_ms, boot_us}, .transport = {w, send, know_peer},
         .log_writer = {w, submit_log}, .workers = {w, run_job}, .tick_ms = 10,
-        .heartbeat_ticks = 5, .election_ticks = 2000, .self = {.host = "here", .port = 2},
+        .heartbeat_ticks = 5, .election_ticks = ELECTION_TICKS, .self = {.host = "here", .port = 2},
+        .disk = kv_mem_disk(w->disk), .dir = "node",
     };
     struct error e;
     assert_int_equal(consensus_open(&options, &w->consensus, &e), STATUS_OK);
@@ -458,6 +463,133 @@ static void entries_that_were_replaced_do_not_count_as_kept(void **state)
     world_free(w);
 }
 
+/* --- a large state ---------------------------------------------------------------------------- */
+
+static void hear(struct world *w, struct raft_message m)
+{
+    struct buf frame = {0};
+    m.to = SELF;
+    m.term = TERM + 1;
+    wire_encode_raft(&frame, &(struct wire_raft_out){.message = &m});
+    consensus_receive(w->consensus, m.from, buf_bytes(&frame));
+    buf_clear(&frame);
+    turn(w);
+    disk_catches_up(w);
+    w->jobs_written = w->job_count = 0;
+    turn(w);
+}
+
+static void peer_has(struct world *w, raft_node node, uint64_t index)
+{
+    hear(w, (struct raft_message){.type = RAFT_MSG_APPEND_REPLY, .from = node, .index = index});
+}
+
+static void let_pass(struct world *w, uint64_t seconds)
+{
+    for (const uint64_t end_us = w->now_us + seconds * 1000000; w->now_us < end_us;) {
+        hear(w, (struct raft_message){.type = RAFT_MSG_HEARTBEAT_REPLY, .from = LEADER});
+        hear(w, (struct raft_message){.type = RAFT_MSG_HEARTBEAT_REPLY, .from = LAGGARD});
+    }
+}
+
+#define LED_ENTRIES 100
+#define LED_ENTRY_BYTES 1000
+
+/* All are committed; log-keep is as much as one of them. */
+static struct world *world_of_leader(void)
+{
+    static const uint8_t content[LED_ENTRY_BYTES];
+    struct world *w = world_new(LED_ENTRY_BYTES);
+    for (uint64_t index = 2; index < LED_ENTRIES; index++) {
+        receive(w, index, index, bytes_of(content, sizeof(content)));
+        disk_catches_up(w);
+    }
+    assert_non_null(peer_need(w->consensus, LEADER));
+    assert_non_null(peer_need(w->consensus, LAGGARD));
+    while (!is_leader(w->consensus)) {
+        hear(w, (struct raft_message){.type = RAFT_MSG_PRE_VOTE_REPLY, .from = LEADER});
+        if (w->consensus->term > TERM)
+            hear(w, (struct raft_message){.type = RAFT_MSG_VOTE_REPLY, .from = LEADER});
+    }
+    peer_has(w, LEADER, LED_ENTRIES);
+    assert_int_equal(w->consensus->commit_index, LED_ENTRIES);
+    w->consensus->compaction.looked_us = UINT64_MAX / 2; /* as under writes: only flushes cut */
+    return w;
+}
+
+/* All that follows index was written while it travelled. */
+static void snapshot_is_in(struct world *w, uint64_t index, uint64_t bytes)
+{
+    struct snapshot_send *s = &w->consensus->send;
+    snapshot_place(w->consensus, &s->place);
+    s->to = LAGGARD;
+    s->term = TERM + 1;
+    s->about.index = index;
+    s->files.bytes = bytes;
+    s->log_bytes = index * LED_ENTRY_BYTES;
+    s->ended = s->ended_ok = true;
+    s->step = SEND_STREAM;
+    peer_has(w, LAGGARD, index);
+    assert_int_equal(s->step, SEND_IDLE);
+}
+
+static uint64_t cut_by_flush(struct world *w)
+{
+    state_is_flushed(w, LED_ENTRIES);
+    let_pass(w, 1);
+    return w->consensus->compaction.index;
+}
+
+static void what_follows_a_large_snapshot_stays_until_the_peer_has_it(void **state)
+{
+    (void)state;
+    struct world *w = world_of_leader();
+    snapshot_is_in(w, 10, 1 << 30);
+    assert_int_equal(cut_by_flush(w), 10);
+    peer_has(w, LAGGARD, 20);
+    let_pass(w, 31 * ELECTION_S); /* flushes may be rare */
+    peer_has(w, LAGGARD, 30);
+    assert_int_equal(cut_by_flush(w), 30);
+    let_pass(w, 31 * ELECTION_S); /* it does not get on */
+    assert_true(cut_by_flush(w) > 80);
+    world_free(w);
+}
+
+static void more_than_a_snapshot_does_not_stay_for_its_peer(void **state)
+{
+    (void)state;
+    struct world *w = world_of_leader();
+    snapshot_is_in(w, 10, 50 * LED_ENTRY_BYTES);
+    assert_true(cut_by_flush(w) > 80);
+    world_free(w);
+}
+
+static void what_a_peer_has_caught_up_on_does_not_count(void **state)
+{
+    (void)state;
+    struct world *w = world_of_leader();
+    snapshot_is_in(w, 10, 100 * LED_ENTRY_BYTES);
+    w->consensus->compaction.log_bytes += 1 << 30; /* it has those, too */
+    peer_has(w, LAGGARD, 60);
+    assert_int_equal(cut_by_flush(w), 60);
+    world_free(w);
+}
+
+/* Else two peers would get snapshots in turns for ever. */
+static void the_next_transfer_does_not_cost_a_peer_its_entries(void **state)
+{
+    (void)state;
+    struct world *w = world_of_leader();
+    snapshot_is_in(w, 10, 1 << 30);
+    struct peer *other = peer_find(w->consensus, LEADER);
+    other->up[CHANNEL_DATA] = other->snapshot_wanted = true;
+    let_pass(w, 1);
+    assert_int_equal(w->consensus->send.step, SEND_FLUSH);
+    state_is_flushed(w, LED_ENTRIES - 1);
+    assert_int_equal(w->consensus->compaction.index, 10);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -470,6 +602,10 @@ int main(void)
         cmocka_unit_test(a_log_of_thousands_of_terms_opens_whole_and_goes_on),
         cmocka_unit_test(entries_that_take_long_to_apply_give_way_to_a_snapshot),
         cmocka_unit_test(entries_that_were_replaced_do_not_count_as_kept),
+        cmocka_unit_test(what_follows_a_large_snapshot_stays_until_the_peer_has_it),
+        cmocka_unit_test(more_than_a_snapshot_does_not_stay_for_its_peer),
+        cmocka_unit_test(what_a_peer_has_caught_up_on_does_not_count),
+        cmocka_unit_test(the_next_transfer_does_not_cost_a_peer_its_entries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
