@@ -111,7 +111,7 @@ struct snapshot_send {
     raft_index flush_to;        /* the checkpoint holds all that was committed when it began */
     uint64_t begun_us, heard_us, offered_us, moved_us;
     uint64_t budget, budget_us; /* bytes that may be sent now; when it was last filled */
-    uint64_t log_bytes;         /* compaction.log_bytes when it began: bounds what it may pin */
+    uint64_t log_bytes;         /* compaction.log_bytes at about.index: bounds what it may pin */
     uint64_t next_id, count;
     bool ended, ended_ok;       /* the peer said so */
     bool is_lone;               /* no other voter is known to have the state */

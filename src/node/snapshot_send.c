@@ -173,7 +173,6 @@ static void start(struct consensus *c)
     s->offered_us = 0;
     s->ended = false;
     s->is_lone = !snapshot_state_is_elsewhere(c, s->to);
-    s->log_bytes = c->compaction.log_bytes;
     s->chunk_max = c->o.snapshot_chunk_bytes;
     s->flush_to = c->commit_index;
     s->step = SEND_FLUSH;
@@ -349,14 +348,18 @@ static bool gives_way(const struct consensus *c, const struct peer *to)
     return false;
 }
 
+/* The flush may take any time: the peer is asked nothing meanwhile, and no log is kept for it. */
 static bool is_lost(const struct consensus *c)
 {
     const struct snapshot_send *s = &c->send;
     struct raft_status at;
     raft_status(c->raft, &at);
     const struct peer *to = peer_find((struct consensus *)c, s->to);
-    return !is_leader(c) || c->term != s->term || c->stopping || to == NULL || gives_way(c, to) ||
-           c->now_us - s->heard_us > GIVE_UP * election_us(c) || pins_too_much(c, &at);
+    if (!is_leader(c) || c->term != s->term || c->stopping || to == NULL || gives_way(c, to))
+        return true;
+    if (s->step == SEND_FLUSH)
+        return c->now_us - to->heard_us > GIVE_UP * election_us(c);
+    return c->now_us - s->heard_us > GIVE_UP * election_us(c) || pins_too_much(c, &at);
 }
 
 static void flush(struct consensus *c)
@@ -433,6 +436,9 @@ static void checkpoint_ended(struct consensus *c)
         return;
     }
     CHECK(s->about.index >= s->flush_to);
+    struct raft_status at;
+    raft_status(c->raft, &at);
+    s->log_bytes = c->compaction.log_bytes - compact_bytes_behind(c, &at, s->about.index);
     s->step = SEND_STREAM;
     s->ended = false;
     s->moved_us = 0; /* nothing is sent before the offer was answered */

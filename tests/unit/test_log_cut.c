@@ -540,6 +540,14 @@ static uint64_t cut_by_flush(struct world *w)
     return w->consensus->compaction.index;
 }
 
+static void laggard_wants_snapshot(struct world *w)
+{
+    struct peer *p = peer_find(w->consensus, LAGGARD);
+    p->up[CHANNEL_DATA] = p->snapshot_wanted = true;
+    let_pass(w, 1);
+    assert_int_equal(w->consensus->send.step, SEND_FLUSH);
+}
+
 static void what_follows_a_large_snapshot_stays_until_the_peer_has_it(void **state)
 {
     (void)state;
@@ -590,6 +598,23 @@ static void the_next_transfer_does_not_cost_a_peer_its_entries(void **state)
     world_free(w);
 }
 
+/* A new attempt would wait for a later flush, which is no quicker. */
+static void a_transfer_waits_for_a_long_flush_while_its_peer_is_there(void **state)
+{
+    (void)state;
+    struct world *w = world_of_leader();
+    laggard_wants_snapshot(w);
+    const uint64_t id = w->consensus->send.id;
+    w->consensus->compaction.log_bytes += 1 << 30; /* the checkpoint will have most of them */
+    let_pass(w, 60 * ELECTION_S);
+    assert_int_equal(w->consensus->send.step, SEND_FLUSH);
+    assert_int_equal(w->consensus->send.id, id);
+    for (int i = 0; i < 51 * ELECTION_TICKS / 2; i++)
+        hear(w, (struct raft_message){.type = RAFT_MSG_HEARTBEAT_REPLY, .from = LEADER});
+    assert_int_equal(w->consensus->send.step, SEND_IDLE);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -606,6 +631,7 @@ int main(void)
         cmocka_unit_test(more_than_a_snapshot_does_not_stay_for_its_peer),
         cmocka_unit_test(what_a_peer_has_caught_up_on_does_not_count),
         cmocka_unit_test(the_next_transfer_does_not_cost_a_peer_its_entries),
+        cmocka_unit_test(a_transfer_waits_for_a_long_flush_while_its_peer_is_there),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
