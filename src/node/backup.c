@@ -14,7 +14,6 @@
 #define BACKUP_CHUNK ((size_t)1 << 20)
 #define BACKUP_ID_BIT ((uint64_t)1 << 63) /* its checkpoints are not those of transfers */
 #define LOG_WAIT_US (30 * 1000000ull)     /* for a slow disk to hold what is committed */
-#define FLUSH_WAIT_US UINT64_C(30000000)
 #define RECORD_NAME "last-backup" /* in the node's directory: seconds since 1970, and a newline */
 
 /* --- in the worker ---------------------------------------------------------------------------- */
@@ -398,7 +397,7 @@ static void wait_turn(struct consensus *c)
     if (snapshot_is_installing(c))
         return;
     if (!deliver_flush(c, b->flush_to)) {
-        if (c->now_us - b->wait_us > FLUSH_WAIT_US)
+        if (deliver_flush_is_overdue(c, b->wait_us))
             give_up(c, "the state of this node cannot be flushed: see its log, or back up another"
                        " node");
         return;

@@ -76,6 +76,8 @@ static void take_mail(struct consensus *c, struct consensus_mail *mail)
             mail_applied(c, mail);
         return;
     case MAIL_DURABLE:
+        if (mail->index > c->durable_applied)
+            c->durable_us = c->now_us;
         c->durable_applied = MAX(c->durable_applied, mail->index);
         c->space.unflushed_bytes = mail->unflushed_bytes;
         compact_flushed(c, mail->bytes, mail->apply_us);

@@ -111,6 +111,7 @@ struct consensus {
     uint64_t persists, messages_sent, messages_received, elections;
     uint64_t batches_taken, batches_refused, frames_bad;
     uint64_t durable_applied, flush_asked;
+    uint64_t durable_us; /* when durable_applied rose last */
 
     uint64_t relay_mailed, relay_taken; /* bytes to the shard; taken by it */
     uint64_t relay_stamp, relay_asked;  /* newest received; asked the leader about */
@@ -167,6 +168,7 @@ struct block *config_block(struct consensus *c, const struct raft_config *config
 void deliver_turn(struct consensus *c); /* entries and status, as far as there is room */
 void deliver_applied(struct consensus *c, raft_index index);
 bool deliver_flush(struct consensus *c, raft_index index); /* is it durable? else asks for it */
+bool deliver_flush_is_overdue(const struct consensus *c, uint64_t asked_us);
 
 /* relay_peers.c */
 void relay_send(struct consensus *c, const struct consensus_mail *mail);

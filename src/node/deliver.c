@@ -19,6 +19,8 @@
 #define LAG_BYTES ((size_t)4 << 20)
 #define QUIET_ENTRIES 16 /* that a shard which nobody waits for is given at once, */
 #define QUIET_ENTRY_BYTES ((uint32_t)64 << 10) /* unless one is as large as this */
+#define FLUSH_WAIT_US UINT64_C(30000000)
+#define FLUSH_US_PER_BYTE 1 /* of one that pauses for compactions */
 
 void deliver_applied(struct consensus *c, raft_index index)
 {
@@ -47,6 +49,13 @@ bool deliver_flush(struct consensus *c, raft_index index)
     if (c->flush_asked < index && mailbox_send(c->o.outbox, &m))
         c->flush_asked = index;
     return false;
+}
+
+/* A flush of gigabytes takes minutes, and another may have to end before it begins. */
+bool deliver_flush_is_overdue(const struct consensus *c, uint64_t asked_us)
+{
+    const uint64_t bytes = c->space.own == SPACE_PLENTY ? c->space.unflushed_bytes : 0;
+    return c->now_us > MAX(asked_us, c->durable_us) + FLUSH_WAIT_US + bytes * FLUSH_US_PER_BYTE;
 }
 
 /* A shard that nobody waits for dozes: woken for every entry, it would take its time just when the

@@ -15,7 +15,6 @@
 #include "machine/rdb_export.h"
 
 #define RDB_SAVE_ID_BIT ((uint64_t)1 << 62) /* its checkpoints are not those of others */
-#define RDB_SAVE_FLUSH_US UINT64_C(30000000)
 #define RDB_SAVE_CACHE_BYTES ((size_t)1 << 20)
 #define RDB_SAVE_SYNC_BYTES ((uint64_t)4 << 20) /* a sync of the log may wait for so much */
 #define CANCELLED "the save was cancelled"
@@ -287,7 +286,7 @@ static void wait_turn(struct consensus *c)
     } else if (deliver_flush(c, r->flush_to)) {
         r->id = RDB_SAVE_ID_BIT | c->boot << 32 | (uint32_t)++r->next_id;
         submit(c, RDB_SAVE_CHECKPOINT, checkpoint_work);
-    } else if (c->now_us - r->wait_us > RDB_SAVE_FLUSH_US) {
+    } else if (deliver_flush_is_overdue(c, r->wait_us)) {
         r->status = fail(&r->error, STATUS_TIMEOUT,
                          "the state of this node cannot be flushed: see "
                          "its log, or ask another node");

@@ -615,6 +615,34 @@ static void a_transfer_waits_for_a_long_flush_while_its_peer_is_there(void **sta
     world_free(w);
 }
 
+static void tell_flushed(struct world *w, uint64_t index, uint64_t unflushed_bytes)
+{
+    const struct consensus_mail durable = {
+        .kind = MAIL_DURABLE, .index = index, .unflushed_bytes = unflushed_bytes};
+    assert_true(mailbox_send(w->inbox, &durable));
+}
+
+static void backups_and_saves_wait_as_long_as_a_flush_may_take(void **state)
+{
+    (void)state;
+    struct admin save = {.op = ADMIN_SAVE_RDB, .path = "dump.rdb"}, backup = {.op = ADMIN_BACKUP};
+    struct world *w = world_of_leader();
+    struct consensus *c = w->consensus;
+    rdb_save_admin(c, &save);
+    c->backup = (struct backup){
+        .step = BACKUP_WAIT, .admin = &backup, .flush_to = LED_ENTRIES, .wait_us = c->now_us};
+    tell_flushed(w, 5, 100 << 20);
+    let_pass(w, 100);
+    tell_flushed(w, 10, 1000); /* that one had begun before they were asked for */
+    let_pass(w, 25);
+    assert_string_equal(save.text, "");
+    assert_string_equal(backup.text, "");
+    let_pass(w, 10);
+    assert_non_null(strstr(save.text, "cannot be flushed"));
+    assert_non_null(strstr(backup.text, "cannot be flushed"));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -632,6 +660,7 @@ int main(void)
         cmocka_unit_test(what_a_peer_has_caught_up_on_does_not_count),
         cmocka_unit_test(the_next_transfer_does_not_cost_a_peer_its_entries),
         cmocka_unit_test(a_transfer_waits_for_a_long_flush_while_its_peer_is_there),
+        cmocka_unit_test(backups_and_saves_wait_as_long_as_a_flush_may_take),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
