@@ -38,6 +38,7 @@
 
 #define RECLAIM_AGAIN_US UINT64_C(1000000) /* after there was no room */
 #define PINNED_LOGS 8 /* times log-keep: so much stays for peers and the archive */
+#define UNFLUSHED_ENTRIES (LOG_ENTRIES_MAX / 8) /* with those that stay, not too much for peers */
 #define ENTRY_OVERHEAD 64 /* bytes: row key, header, what the core keeps of it */
 #define LOOK_US UINT64_C(5000000)          /* between looks at whether anything is written; */
 #define RESTING_BYTES ((uint64_t)1 << 20)  /* so much from one look to the next is nothing */
@@ -237,11 +238,13 @@ static void cut(struct consensus *c, const struct raft_status *at)
                                                        .compact_term = last.term});
 }
 
-/* Where little is written flushes are rare. */
+/* Where little is written, or the settings allow much, flushes are rare. */
 static void ask_for_flush(struct consensus *c, const struct raft_status *at)
 {
     if (newest_terms(c, 4) > at->first_index)
         deliver_flush(c, MIN(newest_terms(c, 2) - 1, c->commit_index));
+    if (c->durable_applied + UNFLUSHED_ENTRIES <= c->commit_index)
+        deliver_flush(c, c->durable_applied + UNFLUSHED_ENTRIES);
 }
 
 void compact_tick(struct consensus *c)

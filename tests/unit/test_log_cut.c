@@ -643,6 +643,36 @@ static void backups_and_saves_wait_as_long_as_a_flush_may_take(void **state)
     world_free(w);
 }
 
+/* With a large flush-log-bytes and flush-interval nothing else starts one before the log is full,
+ * and takes no more entries. */
+static void a_log_of_very_many_entries_asks_for_a_flush(void **state)
+{
+    (void)state;
+    enum { SOME = 256 };
+    struct raft_entry entries[SOME];
+    for (size_t i = 0; i < SOME; i++)
+        entries[i] = (struct raft_entry){.term = TERM, .kind = RAFT_NOOP};
+    struct world *w = world_new(1);
+    struct buf frame = {0};
+    for (uint64_t last = 1; w->flush_to == 0; last += SOME) {
+        assert_true(last < LOG_ENTRIES_MAX / 4);
+        const struct raft_message m = {
+            .type = RAFT_MSG_APPEND, .from = LEADER, .to = SELF, .term = TERM, .index = last,
+            .log_term = TERM, .commit_index = last, .entry_count = SOME, .entries = entries};
+        buf_reset(&frame);
+        wire_encode_raft(&frame, &(struct wire_raft_out){.message = &m, .entries = entries});
+        consensus_receive(w->consensus, LEADER, buf_bytes(&frame));
+        turn(w);
+        disk_catches_up(w);
+        w->jobs_written = w->job_count = 0;
+        const struct consensus_mail applied = {.kind = MAIL_APPLIED, .index = w->mailed};
+        assert_true(w->mailed == 0 || mailbox_send(w->inbox, &applied));
+    }
+    assert_true(w->flush_to > LOG_ENTRIES_MAX / 16);
+    buf_clear(&frame);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -661,6 +691,7 @@ int main(void)
         cmocka_unit_test(the_next_transfer_does_not_cost_a_peer_its_entries),
         cmocka_unit_test(a_transfer_waits_for_a_long_flush_while_its_peer_is_there),
         cmocka_unit_test(backups_and_saves_wait_as_long_as_a_flush_may_take),
+        cmocka_unit_test(a_log_of_very_many_entries_asks_for_a_flush),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
