@@ -38,7 +38,9 @@
 
 #define RECLAIM_AGAIN_US UINT64_C(1000000) /* after there was no room */
 #define PINNED_LOGS 8 /* times log-keep: so much stays for peers and the archive */
-#define UNFLUSHED_ENTRIES (LOG_ENTRIES_MAX / 8) /* with those that stay, not too much for peers */
+#define KEPT_ENTRIES (1u << 20) /* of log-keep bytes, at most */
+#define UNFLUSHED_ENTRIES (KEPT_ENTRIES / 2)
+#define PINNED_ENTRIES (LOG_ENTRIES_MAX - 2 * KEPT_ENTRIES) /* leaves room until the next cut */
 #define ENTRY_OVERHEAD 64 /* bytes: row key, header, what the core keeps of it */
 #define LOOK_US UINT64_C(5000000)          /* between looks at whether anything is written; */
 #define RESTING_BYTES ((uint64_t)1 << 20)  /* so much from one look to the next is nothing */
@@ -153,7 +155,7 @@ static void follow_tail(struct consensus *c, const struct raft_status *at)
     const uint64_t keep = bytes_to_keep(c, at);
     const raft_index few_terms = newest_terms(c, 2);
     while (k->tail_first < k->tail_last &&
-           (k->tail_bytes > keep || k->tail_last - k->tail_first > LOG_ENTRIES_MAX / 4 ||
+           (k->tail_bytes > keep || k->tail_last - k->tail_first > KEPT_ENTRIES ||
             k->tail_first <= k->costly_index ||
             k->tail_first < few_terms))
         k->tail_bytes -= entry_bytes(c, k->tail_first++);
@@ -174,7 +176,7 @@ static void follow_backlog(struct consensus *c, const struct raft_status *at)
 
 static bool is_too_much(const struct consensus *c, uint64_t entries, uint64_t bytes, uint64_t least)
 {
-    return bytes > MAX(PINNED_LOGS * c->o.log_keep_bytes, least) || entries > LOG_ENTRIES_MAX / 2;
+    return bytes > MAX(PINNED_LOGS * c->o.log_keep_bytes, least) || entries > PINNED_ENTRIES;
 }
 
 bool compact_is_too_much(const struct consensus *c, const struct raft_status *at, uint64_t bytes,

@@ -15,7 +15,7 @@
 #include "node/wire.h"
 
 #define PEERS_MAX BOOK_MAX
-#define LOG_ENTRIES_MAX (1u << 22)   /* of the core: a log of so many refuses proposals */
+#define LOG_ENTRIES_MAX (1u << 24)   /* of the core: a log of so many refuses proposals */
 #define PEER_WAITING_MAX 64          /* APPENDs held behind a fetch; more: back to probing */
 #define ORIGINS_MAX (PEERS_MAX + 1)  /* nodes whose batches a leader takes: all that it knows */
 #define ROUNDS_MAX RAFT_READS_MAX

@@ -48,7 +48,7 @@ struct raft {
     raft_node heir; /* it campaigns, or leads, only to pass its log on to this voter; 0 = no */
     bool state_lost, eligible;
 
-    /* The log: terms by the trail, size and kind of entry i in marks[i % log_capacity]. */
+    /* The log: terms by the trail, size and kind in marks, from the first entry on. */
     struct trail trail;
     uint32_t *marks;
     raft_index log_capacity;

@@ -36,18 +36,23 @@ struct progress *raft_peer(struct raft *r, raft_node node)
 
 /* The log */
 
+static uint32_t *mark_at(const struct raft *r, raft_index index)
+{
+    return &r->marks[index - r->trail.base_index - 1];
+}
+
 static void mark_set(struct raft *r, raft_index index, uint32_t size, uint8_t kind)
 {
     CHECK(size <= RAFT_ENTRY_SIZE_MAX);
     CHECK(kind <= RAFT_CONFIG);
-    r->marks[index % r->log_capacity] = size | (uint32_t)kind << MARK_KIND_SHIFT;
+    *mark_at(r, index) = size | (uint32_t)kind << MARK_KIND_SHIFT;
 }
 
 bool raft_entry_at(const struct raft *r, raft_index index, struct raft_entry *entry)
 {
     if (index <= r->trail.base_index || index > r->trail.last_index)
         return false;
-    const uint32_t mark = r->marks[index % r->log_capacity];
+    const uint32_t mark = *mark_at(r, index);
     *entry = (struct raft_entry){
         .term = trail_term(&r->trail, index),
         .size = mark & MARK_SIZE_MASK,
@@ -76,6 +81,13 @@ void log_append(struct raft *r, const struct raft_entry *entries, uint32_t count
         trail_append(&r->trail, entries[i].term, 1);
         mark_set(r, r->trail.last_index, entries[i].size, entries[i].kind);
     }
+}
+
+/* A ring of marks would come to touch all of its room, which a log seldom needs. */
+static void log_compact(struct raft *r, raft_index index)
+{
+    memmove(r->marks, mark_at(r, index + 1), (r->trail.last_index - index) * sizeof(*r->marks));
+    trail_compact(&r->trail, index);
 }
 
 void log_truncate(struct raft *r, raft_index from)
@@ -158,7 +170,7 @@ static void load_log(struct raft *r, const struct raft_saved *saved)
     r->log_capacity = MAX((raft_index)r->options.log_entries_max, last - base) + RAFT_LOG_SPARE;
     trail_open(&r->trail, r->log_capacity);
     trail_copy(&r->trail, saved->trail);
-    r->marks = xcalloc(r->log_capacity, sizeof(*r->marks));
+    r->marks = xreserve(r->log_capacity, sizeof(*r->marks));
     for (raft_index index = base + 1; index <= last; index++) {
         const uint32_t size =
             saved->sizes == NULL ? RAFT_SIZE_UNKNOWN : saved->sizes[index - base - 1];
@@ -202,7 +214,7 @@ struct raft *raft_open(const struct raft_options *options, const struct raft_sav
 void raft_close(struct raft *r)
 {
     trail_close(&r->trail);
-    free(r->marks);
+    xreserve_free(r->marks, r->log_capacity, sizeof(*r->marks));
     free(r);
 }
 
@@ -371,7 +383,7 @@ static void compacted(struct raft *r, raft_index index)
     if (index <= r->trail.base_index)
         return;
     CHECK(index <= r->told_index);
-    trail_compact(&r->trail, index);
+    log_compact(r, index);
     durable_install(&r->durable, index); /* The state holds it, durably. */
     r->unwritten_from = MAX(r->unwritten_from, index + 1);
 }
@@ -381,7 +393,7 @@ static void compacted(struct raft *r, raft_index index)
 static void install_log(struct raft *r, raft_index index, raft_term term)
 {
     if (trail_term(&r->trail, index) == term) {
-        trail_compact(&r->trail, index);
+        log_compact(r, index);
         if (r->truncate_from != 0)
             r->truncate_from = MAX(r->truncate_from, index + 1);
         if (r->own_config_index <= index)

@@ -583,6 +583,19 @@ static void what_a_peer_has_caught_up_on_does_not_count(void **state)
     world_free(w);
 }
 
+/* A terabyte takes an hour to travel and be verified, also at the speed of a disk. */
+static void an_hour_of_small_entries_stays_for_a_snapshot_and_leaves_room(void **state)
+{
+    (void)state;
+    const uint64_t entries = 3600 * 3000, bytes = entries * 200, state_bytes = UINT64_C(1) << 40;
+    struct world *w = world_new(128 << 20);
+    struct raft_status at = {.first_index = 1, .last_index = entries};
+    assert_false(compact_is_too_much(w->consensus, &at, bytes, state_bytes));
+    at.last_index = LOG_ENTRIES_MAX - (1 << 20);
+    assert_true(compact_is_too_much(w->consensus, &at, bytes, state_bytes));
+    world_free(w);
+}
+
 /* Else two peers would get snapshots in turns for ever. */
 static void the_next_transfer_does_not_cost_a_peer_its_entries(void **state)
 {
@@ -655,7 +668,7 @@ static void a_log_of_very_many_entries_asks_for_a_flush(void **state)
     struct world *w = world_new(1);
     struct buf frame = {0};
     for (uint64_t last = 1; w->flush_to == 0; last += SOME) {
-        assert_true(last < LOG_ENTRIES_MAX / 4);
+        assert_true(last < 1 << 20);
         const struct raft_message m = {
             .type = RAFT_MSG_APPEND, .from = LEADER, .to = SELF, .term = TERM, .index = last,
             .log_term = TERM, .commit_index = last, .entry_count = SOME, .entries = entries};
@@ -668,7 +681,7 @@ static void a_log_of_very_many_entries_asks_for_a_flush(void **state)
         const struct consensus_mail applied = {.kind = MAIL_APPLIED, .index = w->mailed};
         assert_true(w->mailed == 0 || mailbox_send(w->inbox, &applied));
     }
-    assert_true(w->flush_to > LOG_ENTRIES_MAX / 16);
+    assert_true(w->flush_to > 1 << 18);
     buf_clear(&frame);
     world_free(w);
 }
@@ -688,6 +701,7 @@ int main(void)
         cmocka_unit_test(what_follows_a_large_snapshot_stays_until_the_peer_has_it),
         cmocka_unit_test(more_than_a_snapshot_does_not_stay_for_its_peer),
         cmocka_unit_test(what_a_peer_has_caught_up_on_does_not_count),
+        cmocka_unit_test(an_hour_of_small_entries_stays_for_a_snapshot_and_leaves_room),
         cmocka_unit_test(the_next_transfer_does_not_cost_a_peer_its_entries),
         cmocka_unit_test(a_transfer_waits_for_a_long_flush_while_its_peer_is_there),
         cmocka_unit_test(backups_and_saves_wait_as_long_as_a_flush_may_take),
