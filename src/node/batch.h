@@ -78,6 +78,10 @@ struct batch {
     /* cold.c */
     bool is_cold, is_stale, waits_for_room, is_forgotten;
     uint32_t missing_rows, tries; /* being fetched; for the next read */
+    uint32_t due_rows;            /* of missing_rows: those that the next read waits for, */
+    uint32_t due_reads;           /* as they were asked for by the first so many, */
+    uint32_t generation;          /* before this one began, */
+    uint64_t generation_us;       /* in this turn */
     const void *owner;            /* the connection of all of them */
     struct batch *next_cold;
 };

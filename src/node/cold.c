@@ -7,7 +7,10 @@
  *
  * So no connection sees a later state before an earlier one (§3.10), and none waits for another's
  * rows. Reads that take long to run go the same way, and their connections take turns. So do
- * long reads for which there is no room yet (long_reads.c). */
+ * long reads for which there is no room yet (long_reads.c).
+ *
+ * The rows of reads that join a batch are fetched at once, but waited for as the next generation:
+ * a connection that many threads share always has some under way. */
 
 #include "node/shard_internal.h"
 
@@ -95,17 +98,37 @@ static void move_read(struct shard *s, struct batch *to, const struct batch *fro
     record->slot = NULL;
 }
 
+void cold_await_rows(struct shard *s, struct batch *b)
+{
+    b->due_rows = b->missing_rows;
+    b->due_reads = b->count;
+    b->generation++;
+    b->generation_us = s->now_us;
+}
+
+/* r is the next read of b, which is cold. */
+static bool waits_on(struct shard *s, struct batch *b, const struct request *r,
+                     struct record *record, bool lacks_rows)
+{
+    if (b->done >= b->due_reads)
+        cold_await_rows(s, b);
+    if (b->due_rows > 0)
+        return true;
+    const uint32_t rehearsal = record->rehearsal, before = b->missing_rows;
+    if (lacks_rows && ++b->tries < FETCH_PASSES)
+        fetch_or_rehearse(s, r, record, b);
+    if (record->rehearsal != rehearsal)
+        rehearse_later(s, b);
+    if (b->missing_rows != before)
+        cold_await_rows(s, b);
+    return b->due_rows > 0;
+}
+
 bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struct record *record,
                 bool lacks_rows)
 {
-    if (b->is_cold) {
-        const uint32_t rehearsal = record->rehearsal;
-        if (lacks_rows && ++b->tries < FETCH_PASSES)
-            fetch_or_rehearse(s, r, record, b);
-        if (record->rehearsal != rehearsal)
-            rehearse_later(s, b);
-        return b->missing_rows > 0;
-    }
+    if (b->is_cold)
+        return waits_on(s, b, r, record, lacks_rows);
     struct batch *cold = find(s, record->slot->owner);
     const bool is_slow = b->unfinished_us != 0 && s->now_us - b->unfinished_us >= SLOW_US &&
                          record->slot->owner != NULL;
@@ -123,6 +146,8 @@ bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struc
     if (is_new)
         queue_push_back(cold->missing_rows > 0 ? &s->cold : &s->cold_ready, &cold->node);
     move_read(s, cold, b, r, record);
+    if (is_new || cold->generation_us == s->now_us) /* a pipeline is answered together */
+        cold_await_rows(s, cold);
     return true;
 }
 
@@ -136,7 +161,16 @@ struct batch *cold_hold(struct shard *s, const void *owner)
         queue_push_back(&s->cold, &b->node);
     }
     b->missing_rows++;
+    b->due_rows++;
     return b;
+}
+
+void cold_release(struct shard *s, struct batch *b)
+{
+    CHECK(b->due_rows > 0);
+    b->missing_rows--;
+    if (--b->due_rows == 0)
+        cold_line_up(s, b);
 }
 
 void cold_line_up(struct shard *s, struct batch *b)
@@ -162,7 +196,7 @@ void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
 static void resume(struct shard *s, struct batch *b)
 {
     b->waits_for_room = false;
-    b->missing_rows--;
+    cold_release(s, b);
     queue_remove(&b->node);
     queue_push_front(&s->cold_ready, &b->node);
 }
@@ -200,7 +234,7 @@ struct batch *cold_next(struct shard *s)
         resume(s, resumed);
     while ((node = queue_first(&s->cold_ready)) != NULL) {
         struct batch *b = container_of(node, struct batch, node);
-        if (b->missing_rows == 0)
+        if (b->due_rows == 0)
             return b;
         queue_remove(node); /* what came behind the others lacks rows, too */
         queue_push_back(&s->cold, node);

@@ -216,8 +216,10 @@ void fetch_arrived(struct shard *s, struct awaited awaited)
     if (awaited.rows == NULL)
         return;
     CHECK(*awaited.rows > 0);
-    if (--*awaited.rows == 0 && awaited.reads != NULL)
-        cold_line_up(s, awaited.reads);
+    if (awaited.reads != NULL && awaited.generation != awaited.reads->generation)
+        cold_release(s, awaited.reads);
+    else
+        --*awaited.rows;
 }
 
 static void end_row(struct shard *s, struct awaited awaited)
@@ -435,8 +437,7 @@ static bool is_due(struct shard *s, const struct search *search)
 
 void fetch_for_read(struct shard *s, const struct request *r, struct batch *reads)
 {
-    struct search search = {.shard = s, .awaited = {&reads->missing_rows, .reads = reads},
-                            .pass = reads->tries,
+    struct search search = {.shard = s, .awaited = awaited_by_reads(reads), .pass = reads->tries,
                             .is_lone = requests_in_flight(s) <= 1 && r->arg_count <= FEW_ARGS};
     if (fetch_may_begin(s) && (r->arg_count >= FETCH_MANY_ARGS || is_due(s, &search)))
         machine_tell_missing(s->machine, r, &(struct missing_rows){fetch_row, &search});

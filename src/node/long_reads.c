@@ -62,8 +62,8 @@ static void work(struct job *job)
 
 static void release_later(struct long_job *j)
 {
-    if (j->later != NULL && --j->later->missing_rows == 0)
-        cold_line_up(j->shard, j->later);
+    if (j->later != NULL)
+        cold_release(j->shard, j->later);
     j->later = NULL;
 }
 

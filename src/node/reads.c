@@ -486,10 +486,15 @@ static bool run_cold(struct shard *s, struct budget *budget)
 {
     struct batch *b;
     while ((b = cold_next(s)) != NULL) {
-        if (run_batch(s, b, b->is_stale ? RUN_STALE : RUN_READY, budget) && b->missing_rows == 0) {
+        const bool is_done = run_batch(s, b, b->is_stale ? RUN_STALE : RUN_READY, budget);
+        if (is_done && b->missing_rows == 0) {
             note_read(s, b);
             cold_end(s, b);
-        } else if (b->missing_rows == 0) {
+            continue;
+        }
+        if (is_done)
+            cold_await_rows(s, b);
+        if (b->due_rows == 0) {
             cold_line_up(s, b);
             return false;
         }

@@ -141,7 +141,7 @@ void rehearse_read(struct shard *s, const struct request *r, struct record *reco
 {
     if (record->rehearsal != 0 || !is_due(s))
         return;
-    struct walk_search search = {s, {&reads->missing_rows, .reads = reads}};
+    struct walk_search search = {s, awaited_by_reads(reads)};
     const uint64_t begun = s->rehearsals.begun;
     const uint32_t number = (uint32_t)(begun % UINT32_MAX) + 1;
     machine_tell_walks(s->machine, r, &(struct cold_walks){begin, &search, .number = number});

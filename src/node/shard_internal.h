@@ -425,7 +425,14 @@ struct awaited {
     uint32_t *rows;      /* counts those of an entry, or of reads; NULL: nobody waits yet */
     struct batch *reads; /* NULL: an entry, or: */
     bool is_ahead;       /* a write that is not in the log yet (prepare.c), or the host */
+    uint32_t generation; /* of reads, when it was asked for */
 };
+
+static inline struct awaited awaited_by_reads(struct batch *reads)
+{
+    return (struct awaited){&reads->missing_rows, reads, .generation = reads->generation};
+}
+
 /* Here and now. false: reads sleep, or too many rows were found so for one request. */
 bool fetch_if_quick(struct shard *s, struct bytes key, uint32_t *found);
 void fetch_for(struct shard *s, struct bytes key, struct awaited awaited); /* by a reader */
@@ -476,6 +483,8 @@ bool cold_keeps(struct shard *s, struct batch *b, const struct request *r, struc
                 bool lacks_rows);
 /* Later reads of a connection wait as for one row more. NULL for no connection. */
 struct batch *cold_hold(struct shard *s, const void *owner);
+void cold_release(struct shard *s, struct batch *b); /* a hold, or a row that it waits for */
+void cold_await_rows(struct shard *s, struct batch *b); /* all that are under way for it by now */
 /* The read r of b, and later ones of its connection, wait until long reads have room. It stays
  * at the head of b if that is cold itself. */
 void cold_await_room(struct shard *s, struct batch *b, const struct request *r,

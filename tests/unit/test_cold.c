@@ -97,6 +97,32 @@ static void reads_of_one_connection_stay_in_their_order(void **state)
     end(&w, r, 4);
 }
 
+/* As on a connection that many threads share. */
+static void a_read_does_not_wait_for_the_rows_of_those_that_come_later(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[3] = {{.slot.owner = "x"}, {.slot.owner = "x"}, {.slot.owner = "x"}};
+    begin(&w);
+    sw_read(&w, &r[0], "GET a");
+    turns(&w);
+    sw_read(&w, &r[1], "GET b");
+    turns(&w);
+    assert_int_equal(w.fetch_count, 2);
+    sw_fetch(&w, 0);
+    turns(&w);
+    assert_string_equal(sw_reply(&r[0]), "$1\r\n1\r\n");
+    sw_read(&w, &r[2], "GET c");
+    turns(&w);
+    assert_int_equal(w.fetch_count, 2); /* none is asked for twice */
+    sw_fetch(&w, 0);
+    turns(&w);
+    assert_string_equal(sw_reply(&r[1]), "$1\r\n2\r\n");
+    assert_int_equal(fetch_all(&w), 1);
+    assert_string_equal(sw_reply(&r[2]), "$1\r\n3\r\n");
+    end(&w, r, 3);
+}
+
 static void a_row_that_changes_while_it_is_read_is_the_new_one(void **state)
 {
     (void)state;
@@ -1103,6 +1129,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_read_that_waits_for_the_disk_waits_alone),
         cmocka_unit_test(reads_of_one_connection_stay_in_their_order),
+        cmocka_unit_test(a_read_does_not_wait_for_the_rows_of_those_that_come_later),
         cmocka_unit_test(a_row_that_changes_while_it_is_read_is_the_new_one),
         cmocka_unit_test(an_element_of_a_large_object_is_fetched_behind_its_key),
         cmocka_unit_test(each_cold_row_among_others_is_fetched),
