@@ -18,6 +18,8 @@
 
 #define WALKS_AHEAD 64 /* reads of one connection */
 #define SLOW_US 20000  /* a batch that is not done after so long is split by connection */
+#define PILE_BYTES ((size_t)1 << 20)  /* of a connection's reads: they keep all readers busy */
+#define DONE_BYTES ((size_t)64 << 10) /* of those that have run: fewer stay until the batch ends */
 
 static struct batch **chain_of(struct shard *s, const void *owner)
 {
@@ -63,6 +65,24 @@ void cold_end(struct shard *s, struct batch *b)
     s->cold_count--;
     CHECK(b->missing_rows == 0);
     batch_free(&s->read_pool, b);
+}
+
+bool shard_reads_pile_up(struct shard *s, const void *owner)
+{
+    const struct batch *b = find(s, owner);
+    return b != NULL && b->requests.size - b->position >= PILE_BYTES;
+}
+
+/* The batch may never end, and all that it holds takes the room of other readers. */
+void cold_drop_done(struct shard *s, struct batch *b)
+{
+    if (b->position < MAX(DONE_BYTES, b->requests.size / 2))
+        return;
+    struct batch *done = batch_new(&s->read_pool);
+    batch_take_front(&s->read_pool, b, b->done, done);
+    batch_free(&s->read_pool, done);
+    b->due_reads -= MIN(b->due_reads, b->done);
+    b->position = b->done = 0;
 }
 
 /* Walks come last: the rows that r names tell whether it has any. */

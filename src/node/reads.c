@@ -492,6 +492,7 @@ static bool run_cold(struct shard *s, struct budget *budget)
             cold_end(s, b);
             continue;
         }
+        cold_drop_done(s, b);
         if (is_done)
             cold_await_rows(s, b);
         if (b->due_rows == 0) {

@@ -135,6 +135,9 @@ bool shard_read(struct shard *s, const struct request *request, struct reply_slo
                 bool stale);
 bool shard_has_room(const struct shard *s);      /* for shard_write() */
 bool shard_has_read_room(const struct shard *s); /* for shard_read() */
+/* So many reads of this connection wait, for the disk or behind a long one, that further ones would
+ * only take the room of others. Ask again when one is answered. */
+bool shard_reads_pile_up(struct shard *s, const void *owner);
 /* Which batch shard_read() adds to: what is asked of the leader for one of its reads, and has come
  * before the number changes, holds for all. Never 0. */
 uint64_t shard_read_batch(const struct shard *s);

@@ -191,6 +191,8 @@ enum dispatch dispatch_next_turn(struct incoming *in)
 enum dispatch dispatch_route(struct incoming *in, const struct request *request,
                              route_function *route)
 {
+    if (route == route_read && shard_reads_pile_up(in->conn->server->shard, in->conn))
+        return DISPATCH_LATER;
     struct slot *slot = dispatch_slot(in);
     if (route(slot, request))
         return DISPATCH_TAKEN;
@@ -218,6 +220,8 @@ static enum dispatch dispatch_read(struct incoming *in, struct request *request)
     if (c->writes_in_flight > 0) /* it must see them: it rides behind them, and behind reads that
                                     follow a script there (§3.4 step 2) */
         return dispatch_ride(in, request);
+    if (shard_reads_pile_up(s->shard, c))
+        return DISPATCH_LATER;
     if (!shard_has_read_room(s->shard))
         return dispatch_no_room(in, LINE_OF_READERS);
     CHECK(s->hold_count < HOLDS_MAX);

@@ -1,5 +1,6 @@
 """long_script_tests.py -- scripts that read much of the store run beside the data loop (src/machine/script_long.c)."""
 import contextlib
+import select
 import time
 from typing import Any, Callable, Iterator
 
@@ -146,6 +147,19 @@ def a_script_that_has_waited_behind_a_long_one_writes_nothing_in_a_pause() -> No
         assert client.call("EVAL", writer, 0) == 1
 
 
+def reads_that_pile_up_behind_a_script_leave_room_for_other_clients() -> None:
+    with beyond_memory(1) as node:
+        request, count = encode(["EXISTS", *1000 * ["k" * 1000]]), 80  # more than all readers may have in flight
+        client, sent = start(node, Client(node.address), "EVAL_RO", ENDLESS, 0), 0
+        while sent < count * len(request) and select.select([], [client.socket], [], 1)[1]:
+            sent += client.socket.send(request[sent % len(request):])
+        assert node.call("LLEN", "numbers") == 100
+        assert node.call("SCRIPT", "KILL") == b"OK" and "killed by user" in reply_of(client)
+        client.socket.sendall((count * request)[sent:])
+        assert [client.receive() for _ in range(count)] == count * [0]
+
+
 TESTS = [every_command_answers_a_long_script_as_a_short_one, long_scripts_are_counted_and_judged_as_others,
          an_endless_script_in_a_worker_keeps_nobody_waiting_and_can_be_ended,
-         a_script_that_has_waited_behind_a_long_one_writes_nothing_in_a_pause]
+         a_script_that_has_waited_behind_a_long_one_writes_nothing_in_a_pause,
+         reads_that_pile_up_behind_a_script_leave_room_for_other_clients]

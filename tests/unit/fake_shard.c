@@ -216,6 +216,13 @@ bool shard_has_room(const struct shard *s)
     return fake.room > 0;
 }
 
+bool shard_reads_pile_up(struct shard *s, const void *owner)
+{
+    (void)s;
+    (void)owner;
+    return false;
+}
+
 bool shard_has_read_room(const struct shard *s)
 {
     return shard_has_room(s);

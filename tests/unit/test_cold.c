@@ -373,6 +373,35 @@ static void read_many(struct sw_world *w, struct sw_request *r, uint32_t first, 
     assert_true(shard_read(w->shard, &many, &r->slot, false));
 }
 
+/* The next read comes before the last has its row. */
+static void a_pipeline_that_never_runs_dry_is_not_held_whole(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r[2] = {0};
+    struct shard_status status;
+    char text[1100];
+    begin(&w);
+    w.shard->warming.next_us = NEVER; /* seconds pass */
+    for (int i = 0; i < 1000; i++) {
+        r[i % 2] = (struct sw_request){.slot.owner = "x"};
+        sprintf(text, "GET %01000d", i);
+        sw_read(&w, &r[i % 2], text);
+        turns(&w);
+        if (i == 0)
+            continue;
+        sw_fetch(&w, 0);
+        turns(&w);
+        assert_string_equal(sw_reply(&r[1 - i % 2]), "$-1\r\n");
+        sw_request_clear(&r[1 - i % 2]);
+    }
+    shard_status(w.shard, &status);
+    assert_in_range(status.requests_in_flight, 1, 100);
+    assert_in_range(status.bytes_in_flight, 1000, 100000);
+    fetch_all(&w);
+    end(&w, &r[1], 1);
+}
+
 static void begin_with_room(struct sw_world *w)
 {
     begin(w);
@@ -1139,6 +1168,7 @@ int main(void)
         cmocka_unit_test(a_read_in_the_log_is_fetched_for_by_its_origin_alone),
         cmocka_unit_test(each_element_that_a_command_names_is_fetched),
         cmocka_unit_test(the_rows_of_a_transaction_are_fetched),
+        cmocka_unit_test(a_pipeline_that_never_runs_dry_is_not_held_whole),
         cmocka_unit_test(all_rows_of_a_large_request_are_fetched),
         cmocka_unit_test(rows_that_the_cache_cannot_keep_are_not_fetched_without_end),
         cmocka_unit_test(the_rows_of_a_pipeline_are_fetched_side_by_side),
