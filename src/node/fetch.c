@@ -46,6 +46,8 @@
 #define EARLY_WRITES 256  /* that are looked at early, behind the last one that lacked a row */
 #define MOSTLY 500        /* permille */
 #define SHARED_HITS 16    /* for each row from files: with more, looking costs what it saves */
+#define TURN_BYTES ((size_t)4 << 20) /* read by the loop in a turn: then none ahead of writes */
+#define ROW_BYTES_MIN 1024           /* as which a row counts there, for its time */
 #define VALUE_KEPT_BYTES ((size_t)16 << 10)
 
 #define SLOW_US 20 /* reads sleep for so long on average: threads, */
@@ -351,8 +353,15 @@ static bool read_here(struct shard *s, struct bytes key)
     const enum status status = get(&s->o, kv, key, &s->fetches.value, &slept_us);
     sleeps_note(&s->fetches.sleeps, slept_us);
     take(s, key, &s->fetches.value, status, cache_store_version(s->cache));
+    s->fetches.turn_bytes += MAX(s->fetches.value.size, (size_t)ROW_BYTES_MIN);
     buf_recycle(&s->fetches.value);
     return status == STATUS_OK;
+}
+
+/* No row leaves the cache within a turn, and a backlog or a pipeline may name gigabytes. */
+static bool has_read_enough(const struct shard *s)
+{
+    return s->fetches.turn_bytes >= TURN_BYTES;
 }
 
 static struct fetch **early_place(struct fetches *all, struct bytes key)
@@ -405,6 +414,8 @@ static void fetch_row(void *context, struct bytes key)
     if (is_filtered_out(search, key))
         return;
     if (!uses_threads(s, search->is_lone) && !has_many) {
+        if (awaited.reads == NULL && has_read_enough(s))
+            return;
         const bool is_there = read_here(s, key);
         search->found += is_there;
         note_presence(s, awaited, is_there);
@@ -515,7 +526,7 @@ void fetch_sample(struct shard *s, const struct request *r)
 
 bool fetch_if_quick(struct shard *s, struct bytes key, uint32_t *found)
 {
-    if (uses_threads(s, false) || *found >= QUICK_ROWS)
+    if (uses_threads(s, false) || *found >= QUICK_ROWS || has_read_enough(s))
         return false;
     *found += read_here(s, key);
     return true;

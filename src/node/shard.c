@@ -428,6 +428,7 @@ uint64_t shard_turn(struct shard *s)
     shrink_turn(s);
     warming_turn(s);
     keyspace_turn(s->keyspace);
+    s->fetches.turn_bytes = 0;
     if (has_read || s->applied_index != applied_before)
         note_slow_commands(s, s->applied_index != applied_before);
     arena_reset(&s->arena);

@@ -51,6 +51,7 @@ struct fetches {
     uint32_t early_writes;    /* so many more are looked at when they come */
     uint64_t misses_seen;     /* of the cache, when the last batch was under way */
     uint32_t host_rows;       /* under way for shard_fetch() */
+    size_t turn_bytes;        /* of rows that the loop has read since the cache last had its turn */
     struct buf value;
     struct sleeps sleeps;
     bool is_shared;                       /* readers bring quick rows too, */
@@ -433,7 +434,7 @@ static inline struct awaited awaited_by_reads(struct batch *reads)
     return (struct awaited){&reads->missing_rows, reads, .generation = reads->generation};
 }
 
-/* Here and now. false: reads sleep, or too many rows were found so for one request. */
+/* Here and now. false: reads sleep, or too many rows were found so for a request or in a turn. */
 bool fetch_if_quick(struct shard *s, struct bytes key, uint32_t *found);
 void fetch_for(struct shard *s, struct bytes key, struct awaited awaited); /* by a reader */
 bool fetch_may_begin(const struct shard *s);

@@ -772,6 +772,68 @@ static void the_loop_reads_no_more_for_a_batch_once_a_read_has_slept(void **stat
     end(&w, NULL, 0);
 }
 
+#define WIDE_KEYS 1000
+
+/* Their values are 30 times the cache. */
+static void begin_with_wide_rows(struct sw_world *w)
+{
+    static uint8_t value[32 << 10];
+    begin(w);
+    w->holds_fetches = false;
+    for (uint32_t i = 0; i < WIDE_KEYS; i++) {
+        const struct bytes args[] = {BYTES("SET"), of_many("", i, 1).args[1],
+                                     bytes_of(value, sizeof(value))};
+        shard_write_own(w->shard, &(struct request){REQ_COMMAND, .args = args, .arg_count = 3});
+        sw_settle(w);
+    }
+    sw_write(w, NULL, "SET a 2");
+    forget_rows(w);
+    measure_reads(w, 1);
+}
+
+static void assert_cache_is_near_its_size(struct sw_world *w, struct sw_request *r)
+{
+    (void)r;
+    struct cache_stats cache;
+    cache_stats(w->shard->cache, &cache);
+    assert_in_range(cache.bytes, 1 << 20, 6 << 20);
+}
+
+/* No row leaves the cache within a turn; apply itself would hold one at a time. */
+static void the_loop_reads_few_rows_ahead_of_apply_in_one_turn(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin_with_wide_rows(&w);
+    w.shard->fetches.skipped = 0; /* the entry is one that is looked at */
+    w.on_done = assert_cache_is_near_its_size;
+    sw_write(&w, &r, "INCR a");
+    const struct request del = of_many("DEL", 0, WIDE_KEYS);
+    shard_write_own(w.shard, &del);
+    assert_int_equal(fetched_rows(&w), 0);
+    assert_string_equal(sw_reply(&r), ":3\r\n");
+    end(&w, &r, 1);
+}
+
+static void the_loop_reads_few_rows_of_a_pipeline_before_the_log_in_one_turn(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin_with_wide_rows(&w);
+    for (uint32_t first = 0; first < WIDE_KEYS; first += 100) {
+        const struct request del = of_many("DEL", first, 100);
+        if (shard_prepare(w.shard, &del, &(struct write_source){.client = 1}))
+            break;
+    }
+    assert_cache_is_near_its_size(&w, NULL);
+    assert_true(fetched_rows(&w) > 0);
+    assert_int_equal(w.prepared_count, 1);
+    const struct request next = of_many("DEL", WIDE_KEYS - 100, 100);
+    assert_false(shard_prepare(w.shard, &next, &(struct write_source){.client = 1}));
+    end(&w, NULL, 0);
+}
+
 static void a_busy_loop_leaves_quick_rows_to_threads_while_they_are_many(void **state)
 {
     (void)state;
@@ -1184,6 +1246,8 @@ int main(void)
         cmocka_unit_test(behind_a_run_of_quick_reads_no_entry_is_left_to_the_loop),
         cmocka_unit_test(quick_rows_of_a_batch_are_read_while_it_is_replicated),
         cmocka_unit_test(the_loop_reads_no_more_for_a_batch_once_a_read_has_slept),
+        cmocka_unit_test(the_loop_reads_few_rows_ahead_of_apply_in_one_turn),
+        cmocka_unit_test(the_loop_reads_few_rows_of_a_pipeline_before_the_log_in_one_turn),
         cmocka_unit_test(a_busy_loop_leaves_quick_rows_to_threads_while_they_are_many),
         cmocka_unit_test(while_most_keys_are_new_only_the_others_go_to_threads),
         cmocka_unit_test(the_loop_asks_the_filters_for_the_first_rows_of_a_read_alone),
