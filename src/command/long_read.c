@@ -17,7 +17,8 @@
 #define DIRTY_ROWS 1024
 #define LOOKUP_ROWS 16 /* of a walk take as long as one look-up in the store */
 #define MISSES_MAX 32  /* look-ups in the store, after which a worker may do all of them */
-#define KEYS_KEPT 4096 /* whose rows a worker keeps in memory */
+#define KEYS_KEPT 4096 /* whose rows a worker keeps in memory, */
+#define KEPT_BYTES ((size_t)8 << 20) /* and of these */
 #define MANY_PARTS 15
 
 /* One command. */
@@ -243,6 +244,13 @@ bool lookups_read_string(struct exec *x, struct lookups *l, uint64_t size)
     return false;
 }
 
+static bool keeps_much(const struct cache *cache)
+{
+    struct cache_stats stats;
+    cache_stats(cache, &stats);
+    return stats.bytes > stats.dirty_bytes + KEPT_BYTES;
+}
+
 bool lookups_go_on(struct exec *x, struct lookups *l)
 {
     struct cache *cache = keyspace_cache(x->keyspace);
@@ -255,8 +263,9 @@ bool lookups_go_on(struct exec *x, struct lookups *l)
         if (x->is_taken && l->of_args)
             note_uses(x, l->left);
     }
-    if (l->left-- % KEYS_KEPT == 0 && l->of_keys && x->is_in_worker)
+    if (l->of_keys && x->is_in_worker && (l->left % KEYS_KEPT == 0 || keeps_much(cache)))
         cache_turn(cache); /* it is the worker's own */
+    l->left--;
     return !x->is_taken && long_read_goes_on(x);
 }
 

@@ -255,6 +255,24 @@ def a_short_answer_about_large_objects_takes_little_memory():
             assert grown < 30, "%s: %d MB more" % (command, grown)
 
 
+def a_worker_that_looks_up_large_strings_keeps_few_of_them():
+    with Cluster(1, options=["--cache-size", "4mb"]) as cluster:
+        cluster.form()
+        node, count = cluster.nodes[0], 3000
+        for keys in range(500, count + 1, 500):  # 180 MB
+            node.call("DEBUG", "POPULATE", keys, "key", 60000)
+        node.call("RPUSH", "numbers", *range(count))
+        node.call("SAVE")
+        assert node.terminate() == 0
+        node.start()
+        cluster.wait_writable()
+        before = resident_mb(node, "VmHWM")
+        assert len(node.call("SORT_RO", "numbers", "BY", "key:*->field")) == count
+        grown = resident_mb(node, "VmHWM") - before
+        assert node.info("raft")["raft_long_reads"] == "1"
+        assert grown < 100, "%d MB more" % grown
+
+
 def the_allocator_tells_what_it_holds():
     if is_sanitized():
         raise Skipped("a sanitizer has an allocator of its own")
@@ -343,6 +361,7 @@ TESTS = [
     an_empty_node_reports_little_memory_also_after_large_requests,
     the_allocator_tells_what_it_holds,
     a_short_answer_about_large_objects_takes_little_memory,
+    a_worker_that_looks_up_large_strings_keeps_few_of_them,
     much_offered_without_a_majority_takes_bounded_memory_and_time,
     clients_that_do_not_read_their_replies_take_bounded_memory,
     clients_that_stop_in_the_middle_of_large_requests_hold_nobody_up_for_long,
