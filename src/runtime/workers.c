@@ -283,14 +283,13 @@ void workers_client_awake(struct workers_client *c)
 
 size_t workers_client_run(struct workers_client *c)
 {
-    size_t total = 0;
+    const size_t total = mailbox_count(c->completed);
     struct job *jobs[RUN_AT_ONCE];
-    size_t count;
-    do {
-        count = mailbox_receive(c->completed, jobs, RUN_AT_ONCE);
+    for (size_t left = total, count; left > 0; left -= count) {
+        count = mailbox_receive(c->completed, jobs, MIN(left, (size_t)RUN_AT_ONCE));
+        CHECK(count > 0);
         for (size_t i = 0; i < count; i++)
             jobs[i]->done(jobs[i]);
-        total += count;
-    } while (count == RUN_AT_ONCE);
+    }
     return total;
 }

@@ -29,7 +29,7 @@ int workers_client_fd(const struct workers_client *c);
 /* Before the loop sleeps: false = something completed, run it first (as mailbox_sleep). */
 bool workers_client_sleep(struct workers_client *c);
 void workers_client_awake(struct workers_client *c);
-/* Calls done() of all that completed; how many. */
+/* Calls done() of all that had completed before, not of what they submit; how many. */
 size_t workers_client_run(struct workers_client *c);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include <poll.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <sys/resource.h>
 
@@ -298,6 +299,54 @@ static void the_end_of_each_job_is_told(void **state)
     workers_free(w);
 }
 
+/* A row whose arrival makes room for the next, which is read at once. */
+struct successor {
+    struct job job;
+    struct workers_port port;
+    bool is_last;
+};
+
+static void do_nothing(struct job *job)
+{
+    (void)job;
+}
+
+static void submit_and_await(struct successor *s)
+{
+    const int before = atomic_load(&ended[WORKER_READ]);
+    s->port.submit(s->port.context, WORKER_READ, &s->job);
+    while (atomic_load(&ended[WORKER_READ]) == before)
+        sched_yield();
+}
+
+static void submit_next(struct job *job)
+{
+    struct successor *s = container_of(job, struct successor, job);
+    if (!s->is_last)
+        submit_and_await(s);
+    s->is_last = true;
+}
+
+static void what_completes_meanwhile_waits_for_the_next_turn(void **state)
+{
+    (void)state;
+    struct workers *w = workers_start(count_ended);
+    struct workers_client *client = workers_client_new(w);
+    struct successor jobs[JOBS];
+    for (int i = 0; i < JOBS; i++) {
+        jobs[i] = (struct successor){JOB(do_nothing, submit_next), workers_client_port(client),
+                                     false};
+        submit_and_await(&jobs[i]);
+    }
+    assert_int_equal(workers_client_run(client), JOBS);
+    assert_false(workers_client_sleep(client));
+    workers_client_awake(client);
+    assert_int_equal(workers_client_run(client), JOBS);
+    workers_stop(w);
+    workers_client_free(client);
+    workers_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -309,6 +358,7 @@ int main(void)
         cmocka_unit_test(an_entry_does_not_wait_while_all_readers_are_busy),
         cmocka_unit_test(the_first_reads_give_way_less_than_further_ones),
         cmocka_unit_test(the_end_of_each_job_is_told),
+        cmocka_unit_test(what_completes_meanwhile_waits_for_the_next_turn),
         cmocka_unit_test(stopping_ends_the_pauses_of_a_long_job),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
