@@ -263,14 +263,17 @@ def a_worker_that_looks_up_large_strings_keeps_few_of_them():
             node.call("DEBUG", "POPULATE", keys, "key", 60000)
         node.call("RPUSH", "numbers", *range(count))
         node.call("SAVE")
-        assert node.terminate() == 0
-        node.start()
-        cluster.wait_writable()
-        before = resident_mb(node, "VmHWM")
-        assert len(node.call("SORT_RO", "numbers", "BY", "key:*->field")) == count
-        grown = resident_mb(node, "VmHWM") - before
-        assert node.info("raft")["raft_long_reads"] == "1"
-        assert grown < 100, "%d MB more" % grown
+        script = "for i = 1, 1 do return {redis.call('EXISTS', unpack(ARGV))} end"  # is rehearsed first
+        for command, size in [(["SORT_RO", "numbers", "BY", "key:*->field"], count),
+                              (["EVAL_RO", script, 0, *("key:%d" % i for i in range(count))], 1)]:
+            assert node.terminate() == 0
+            node.start()
+            cluster.wait_writable()
+            before = resident_mb(node, "VmHWM")
+            assert len(node.call(*command)) == size
+            grown = resident_mb(node, "VmHWM") - before
+            assert node.info("raft")["raft_long_reads"] == "1"
+            assert grown < 100, "%s: %d MB more" % (command[0], grown)
 
 
 def the_allocator_tells_what_it_holds():
