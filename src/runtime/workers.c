@@ -283,13 +283,14 @@ void workers_client_awake(struct workers_client *c)
 
 size_t workers_client_run(struct workers_client *c)
 {
-    const size_t total = mailbox_count(c->completed);
+    const size_t most = mailbox_count(c->completed);
+    size_t total = 0, count;
     struct job *jobs[RUN_AT_ONCE];
-    for (size_t left = total, count; left > 0; left -= count) {
-        count = mailbox_receive(c->completed, jobs, MIN(left, (size_t)RUN_AT_ONCE));
-        CHECK(count > 0);
+    do {
+        count = mailbox_receive(c->completed, jobs, MIN(most - total, (size_t)RUN_AT_ONCE));
         for (size_t i = 0; i < count; i++)
             jobs[i]->done(jobs[i]);
-    }
+        total += count;
+    } while (count == RUN_AT_ONCE);
     return total;
 }
