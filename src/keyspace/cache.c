@@ -107,6 +107,7 @@ void cache_free(struct cache *c)
     forget_all(c);
     buf_clear(&c->undo);
     buf_clear(&c->loaded);
+    buf_clear(&c->loads_noted);
     buf_clear(&c->warm_from);
     free(c);
 }
@@ -230,6 +231,7 @@ struct row *row_load(struct cache *c, struct bytes key, uint32_t hash)
         memcpy(row_value(row), value.data, value.size);
     if (!row->is_absent)
         cache_note_read(c, hash);
+    cache_note_load(c, row);
     return row;
 }
 
@@ -597,7 +599,7 @@ static void evict_bucket(struct cache *c, bool is_short)
         const bool is_clean = !row_is_dirty(c, row), is_void = is_clean && row_is_void(c, row);
         if (is_clean && (is_cold || is_void)) {
             if (!is_void)
-                cache_note_evicted(c, row);
+                cache_note_evicted(c, row, c->hand);
             table_remove_at(&c->table, c->hand, place);
             row_free(c, row);
             c->evictions++;
@@ -665,6 +667,7 @@ void cache_turn(struct cache *c)
     cache_look_at_cut(c);
     streaks_end(&c->streaks);
     buf_recycle(&c->loaded);
+    buf_recycle(&c->loads_noted);
 }
 
 bool cache_has_slices(const struct cache *c)

@@ -147,6 +147,8 @@ struct cache {
     size_t savepoint_bytes; /* since the outermost */
     size_t savepoint_made, savepoint_peak; /* cache_savepoint_peak() */
     struct buf loaded; /* the last value read from the store */
+    struct buf loads_noted; /* cache_loads.c: rows of this turn that came without room, */
+    uint64_t loads_bytes;   /* and their bytes, of earlier turns too */
     struct buf *record; /* see cache_record(); or NULL */
     struct queue views; /* that are open */
     size_t view_bytes;  /* that they have copied */
@@ -239,10 +241,13 @@ bool cache_is_image(const struct row *row);
 void cache_warm_begin(struct cache *c);
 /* False: a row that the table does not have is not in the store either. */
 bool cache_store_may_have(const struct cache *c, uint32_t hash);
-/* A row of the hand's bucket leaves the table, and is the store's alone. */
-void cache_note_evicted(struct cache *c, const struct row *row);
+/* A row of this bucket leaves the table, and is the store's alone. */
+void cache_note_evicted(struct cache *c, const struct row *row, size_t bucket);
 /* It comes back. */
 void cache_note_read(struct cache *c, uint32_t hash);
+
+/* cache_loads.c: row_load() has made it. */
+void cache_note_load(struct cache *c, const struct row *row);
 
 /* --- where cache.c hands over to the other files ---------------------------------------------- */
 

@@ -135,12 +135,12 @@ bool cache_store_may_have(const struct cache *c, uint32_t hash)
     return c->warmth != WARM || table_note(&c->table, table_bucket(&c->table, hash)) > 0;
 }
 
-void cache_note_evicted(struct cache *c, const struct row *row)
+void cache_note_evicted(struct cache *c, const struct row *row, size_t bucket)
 {
-    const unsigned count = table_note(&c->table, c->hand);
+    const unsigned count = table_note(&c->table, bucket);
     c->has_evicted |= !row->is_absent;
     if (!row->is_absent && !cache_is_image(row) && count < TABLE_NOTE_MAX)
-        table_set_note(&c->table, c->hand, count + 1);
+        table_set_note(&c->table, bucket, count + 1);
 }
 
 /* Before the store was read to its end, the row may be one that was never counted. */

@@ -4,7 +4,7 @@ libkeyspace_a_SOURCES = \
 	%D%/gaps.h %D%/gaps.c %D%/streaks.h %D%/streaks.c %D%/ranges.h %D%/ranges.c %D%/cache_range.c %D%/cache_reclaim.c %D%/cache_savepoint.c \
 	%D%/cache_view.c %D%/view.h %D%/view.c \
 	%D%/cache.h %D%/cache_row.h %D%/cache_rows.h %D%/cache.c %D%/cache_cut.c %D%/cache_cursor.c %D%/cache_image.c \
-	%D%/cache_warm.c %D%/cache_windows.c %D%/cache_sample.c %D%/cut_order.h %D%/cut_order.c \
+	%D%/cache_loads.c %D%/cache_warm.c %D%/cache_windows.c %D%/cache_sample.c %D%/cut_order.h %D%/cut_order.c \
 	%D%/keyspace.h %D%/keyspace_state.h %D%/keyspace.c %D%/walk.c %D%/find.h %D%/find.c %D%/slot.c \
 	%D%/meta.h %D%/meta.c %D%/object.h %D%/object_run.h %D%/object.c %D%/object_string.c %D%/object_rows.h %D%/object_map.c %D%/object_join.c %D%/object_random.c \
 	%D%/object_packed.c %D%/object_rows.c %D%/object_deadline.c \

@@ -231,6 +231,7 @@ static bool may_execute(const struct run *run, const struct request *r, uint32_t
 static uint32_t apply_requests(struct run *run, struct reader *reader)
 {
     struct machine *m = run->machine;
+    const uint64_t loads_mark = cache_mark_loads(keyspace_cache(m->keyspace));
     struct look_ahead ahead = {0};
     for (uint32_t ordinal = 1; ordinal <= run->head->count; ordinal++) {
         struct request r;
@@ -247,6 +248,7 @@ static uint32_t apply_requests(struct run *run, struct reader *reader)
         run->ordinal = ordinal;
         apply_request(run);
         arena_reset(&m->arena);
+        cache_drop_loads(keyspace_cache(m->keyspace), loads_mark);
     }
     if (reader_left(reader) > 0)
         panic("a committed entry has %zu bytes behind its requests", reader_left(reader));

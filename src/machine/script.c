@@ -542,6 +542,7 @@ void script_run_and_reply(struct script_run *run, struct bytes hint)
     run->was_full = settings_are_full(x->settings, x->keyspace);
     run->may_move = m->may_move;
     run->hint = hint;
+    run->loads_mark = cache_mark_loads(keyspace_cache(m->keyspace));
     script_allow_leaving(run);
     run_and_weigh(m, run);
     if (x->client != NULL && x->host->script_ended != NULL)

@@ -58,6 +58,7 @@ struct script_run {
     bool was_full;        /* over maxmemory when it began */
     struct script_effects *effects;
     uint64_t leaves_at;   /* from this cache_store_work() on it is long; 0: never */
+    uint64_t loads_mark;  /* cache_mark_loads() */
     uint32_t idle_checks; /* of a rehearsal, since its last command */
 
     enum script_end end;

@@ -332,6 +332,7 @@ static void run_command(struct script_run *run, struct exec *x)
         run->outer->host->ran(run->outer->host_context, x);
     arena_reset(&run->effects->arena);
     note_writes(run, x);
+    cache_drop_loads(keyspace_cache(x->keyspace), run->loads_mark);
 }
 
 bool script_call(struct script_run *run, const struct bytes *args, uint32_t arg_count,

@@ -64,6 +64,7 @@ static void run_commands(struct machine *m, struct exec *x, const struct request
                          struct origin_reads *reads)
 {
     struct transaction_exit way = transaction_exit_begin(x, r);
+    const uint64_t loads_mark = cache_mark_loads(keyspace_cache(m->keyspace));
     bool has_left = false;
     reply_array(x, r->arg_count - 1);
     for (uint32_t i = 1; i < r->arg_count && !has_left; i++) {
@@ -82,6 +83,7 @@ static void run_commands(struct machine *m, struct exec *x, const struct request
         if (x->is_taken && x->long_read == NULL) /* all of it waits for room */
             return;
         transaction_end_command(x, &before, size);
+        cache_drop_loads(keyspace_cache(m->keyspace), loads_mark);
     }
 }
 

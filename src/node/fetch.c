@@ -358,7 +358,7 @@ static bool read_here(struct shard *s, struct bytes key)
     return status == STATUS_OK;
 }
 
-/* No row leaves the cache within a turn, and a backlog or a pipeline may name gigabytes. */
+/* These rows stay in the cache for the turn, and a backlog or a pipeline may name gigabytes. */
 static bool has_read_enough(const struct shard *s)
 {
     return s->fetches.turn_bytes >= TURN_BYTES;

@@ -276,6 +276,27 @@ def a_worker_that_looks_up_large_strings_keeps_few_of_them():
             assert grown < 100, "%s: %d MB more" % (command[0], grown)
 
 
+def a_script_that_writes_keeps_few_of_the_rows_that_it_reads():
+    """All nodes run it, and run it again at a restart: none would get past it."""
+    with Cluster(1, options=["--cache-size", "4mb"]) as cluster:
+        cluster.form()
+        node, count = cluster.nodes[0], 3000
+        for keys in range(500, count + 1, 500):  # 180 MB
+            node.call("DEBUG", "POPULATE", keys, "key", 60000)
+        node.call("SAVE")
+        script = """redis.call('INCR', 'runs')
+            local bytes = 0
+            for i = 0, ARGV[1] - 1 do bytes = bytes + redis.call('STRLEN', 'key:' .. i) end
+            return bytes"""
+        assert node.terminate() == 0
+        node.start()
+        cluster.wait_writable()
+        before = resident_mb(node, "VmHWM")
+        assert node.call("EVAL", script, 0, count) == count * 60000
+        grown = resident_mb(node, "VmHWM") - before
+        assert grown < 100 or is_sanitized(), "%d MB more" % grown
+
+
 def the_allocator_tells_what_it_holds():
     if is_sanitized():
         raise Skipped("a sanitizer has an allocator of its own")
@@ -365,6 +386,7 @@ TESTS = [
     the_allocator_tells_what_it_holds,
     a_short_answer_about_large_objects_takes_little_memory,
     a_worker_that_looks_up_large_strings_keeps_few_of_them,
+    a_script_that_writes_keeps_few_of_the_rows_that_it_reads,
     much_offered_without_a_majority_takes_bounded_memory_and_time,
     clients_that_do_not_read_their_replies_take_bounded_memory,
     clients_that_stop_in_the_middle_of_large_requests_hold_nobody_up_for_long,

@@ -1211,6 +1211,55 @@ static void evict_all(struct cache *c)
     cache_resize(c, 1000000);
 }
 
+static size_t size_of_numbered(struct cache *c, int number)
+{
+    struct bytes value;
+    char key[16];
+    snprintf(key, sizeof(key), "S%08d", number);
+    return cache_get(c, bytes_from_string(key), &value) ? value.size : 0;
+}
+
+/* The store has been read whole, so only the counts of evicted rows lead to it. */
+static void rows_that_a_run_of_commands_loads_leave_and_are_found_again(void **state)
+{
+    (void)state;
+    enum { ROWS = 1000, VALUE_BYTES = 40000, GONE = 100, CHANGED = 300 };
+    struct kv_mem_disk *disk = kv_mem_disk_new(1);
+    struct kv *kv = store_new(disk);
+    struct cache *c = cache_new(kv, (size_t)1 << 30);
+    for (int i = 0; i < ROWS; i++)
+        put_numbered(c, 'S', i, VALUE_BYTES);
+    flush(c, kv);
+    warm(c, kv);
+    cache_resize(c, 0);
+    cache_turn(c);
+    for (int i = ROWS - 200; i < ROWS; i++) /* no room is left */
+        assert_int_equal(size_of_numbered(c, i), VALUE_BYTES);
+    struct cache_stats before, after;
+    cache_stats(c, &before);
+    const uint64_t mark = cache_mark_loads(c);
+    cache_savepoint_begin(c);
+    for (int i = 0; i < ROWS - 200; i++) {
+        assert_int_equal(size_of_numbered(c, i), VALUE_BYTES);
+        if (i == GONE)
+            cache_del_rows(c, BYTES("S"), BYTES("S00000100"), GONE);
+        if (i == CHANGED)
+            put_numbered(c, 'S', i, 7);
+        cache_drop_loads(c, mark);
+        cache_stats(c, &after);
+        assert_true(after.bytes < before.bytes + (9 << 20));
+    }
+    assert_int_equal(size_of_numbered(c, CHANGED), 7);
+    assert_int_equal(size_of_numbered(c, GONE - 1), 0);
+    assert_false(cache_lacks(c, BYTES("S00000999"))); /* it may be borrowed */
+    cache_savepoint_roll_back(c);
+    for (int i = 0; i < ROWS; i++)
+        assert_int_equal(size_of_numbered(c, i), VALUE_BYTES);
+    cache_free(c);
+    kv_close(kv);
+    kv_mem_disk_free(disk);
+}
+
 static void a_slice_from_before_a_flush_or_a_new_beginning_is_ignored(void **state)
 {
     (void)state;
@@ -1294,6 +1343,7 @@ int main(void)
         cmocka_unit_test(glances_keep_a_bounded_part_of_what_they_see),
         cmocka_unit_test(a_small_walk_asks_the_store_once_after_each_flush),
         cmocka_unit_test(rows_that_are_evicted_while_the_store_is_read_are_found),
+        cmocka_unit_test(rows_that_a_run_of_commands_loads_leave_and_are_found_again),
         cmocka_unit_test(a_slice_from_before_a_flush_or_a_new_beginning_is_ignored),
         cmocka_unit_test(open_views_copy_about_as_much_as_the_cache_holds),
     };
