@@ -109,7 +109,8 @@ enum status kv_write(struct kv *kv, const struct kv_change *changes, size_t coun
  * have been deleted (kv_write) before, and here its end with it: RocksDB removes files whose last
  * row is range.to (DeleteFilesInRange(), include_end). What follows the range may be written anew
  * meanwhile: where disk_claim() refuses that room, STATUS_NO_SPACE, and only what costs nothing was
- * given back. Thoroughly: also where less is given back than is written anew. WAL only. */
+ * given back. Thoroughly: also where less is given back than is written anew. Where there is room,
+ * it also puts very many files in order for reading. WAL only. */
 enum status kv_drop_range(struct kv *kv, struct kv_range range, uint64_t room, bool thoroughly,
                           struct error *e) MUST_CHECK;
 

@@ -20,6 +20,7 @@
 #include "kv/kv_rocks_internal.h"
 #include "kv/kv_rocks_options.h"
 
+#define UNORDERED_FILES_MAX 128 /* of the log; the default log-keep leaves fewer */
 #define TRASH_DIR ROCKS_INGEST_DIR "/trash" /* there every release sweeps it */
 #define WAIT_FOR_ROOM_NS 100000000
 #define OPEN_BYTES ((uint64_t)1 << 20)
@@ -480,6 +481,32 @@ uint64_t rocks_property(struct kv_rocks *k, const char *name)
     return rocksdb_property_int(k->db, name, &value) == 0 ? value : 0;
 }
 
+static uint64_t files_at(struct kv_rocks *k, int level)
+{
+    char name[40];
+    snprintf(name, sizeof(name), "rocksdb.num-files-at-level%d", level);
+    char *value = rocksdb_property_value(k->db, name);
+    const uint64_t count = value == NULL ? 0 : strtoull(value, NULL, 10);
+    rocksdb_free(value);
+    return count;
+}
+
+static uint64_t count_files(struct kv_rocks *k)
+{
+    uint64_t count = 0;
+    for (int level = 0; level < KV_LEVELS; level++)
+        count += files_at(k, level);
+    return count;
+}
+
+/* Each read looks into all newer files of level 0, so a peer would take quadratic time for a long
+ * log. That they must be half of all files bounds how often a row is written. */
+static bool is_slow_to_read(struct kv_rocks *k)
+{
+    const uint64_t unordered = files_at(k, 0);
+    return unordered >= UNORDERED_FILES_MAX && 2 * unordered >= count_files(k);
+}
+
 /* What a compaction gives back has to be as much as it writes, or half. */
 static bool is_worthwhile(struct kv_rocks *k, uint64_t dead, uint64_t written, bool thoroughly)
 {
@@ -503,9 +530,13 @@ static enum status drop_range(struct kv_rocks *k, struct kv_range range, uint64_
     const uint64_t files = rocks_property(k, "rocksdb.live-sst-files-size");
     /* What is in memory is the newest, and goes to a file with the rest. */
     const uint64_t written = stays + rocks_property(k, "rocksdb.cur-size-all-mem-tables");
-    if (status != STATUS_OK || !is_worthwhile(k, files - MIN(files, stays), written, thoroughly))
+    const bool gives_back = is_worthwhile(k, files - MIN(files, stays), written, thoroughly);
+    if (status != STATUS_OK || (!gives_back && !is_slow_to_read(k)))
         return status;
-    if (!disk_claim(k->disk, written, room))
+    const bool has_room = disk_claim(k->disk, written, room);
+    if (!has_room && !gives_back)
+        return STATUS_OK;
+    if (!has_room)
         return fail(e, STATUS_NO_SPACE, "%" PRIu64 " bytes stay and would be written anew, and"
                     " share %" PRIu64 " with other writers", written, room);
     rocksdb_compact_range(k->db, NULL, 0, NULL, 0);
@@ -559,20 +590,6 @@ static enum status rocks_checkpoint(struct kv *kv, const char *path, struct erro
         rocksdb_checkpoint_object_destroy(checkpoint);
     }
     return rocks_failed(path, text, e);
-}
-
-static uint64_t count_files(struct kv_rocks *k)
-{
-    uint64_t count = 0;
-    for (int level = 0; level < KV_LEVELS; level++) {
-        char name[40];
-        snprintf(name, sizeof(name), "rocksdb.num-files-at-level%d", level);
-        char *value = rocksdb_property_value(k->db, name);
-        if (value != NULL)
-            count += strtoull(value, NULL, 10);
-        rocksdb_free(value);
-    }
-    return count;
 }
 
 /* RocksDB counts them from its start on; one is over when something was written after it. */

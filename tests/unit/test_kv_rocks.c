@@ -768,6 +768,32 @@ static void space_is_given_back_only_where_there_is_room_for_what_stays(void **s
     place_close(&place);
 }
 
+/* As behind a snapshot: next to nothing is dead, and a peer is about to read all of it. */
+static void a_log_of_very_many_files_is_put_in_order_where_there_is_room(void **state)
+{
+    (void)state;
+    struct place place;
+    struct log_store_stats stats = {0};
+    struct log_store *store = log_cut_at(&place, 1);
+    uint64_t last = LOG_ENTRIES;
+    for (; stats.files < 128; last += 64) {
+        append(store, last + 1, 64, 4 << 10);
+        log_store_stats(store, &stats);
+    }
+    MUST(log_store_reclaim(store, 1 << 20, false, error));
+    log_store_stats(store, &stats);
+    assert_true(stats.files >= 128);
+    MUST(log_store_reclaim(store, UINT64_MAX, false, error));
+    log_store_stats(store, &stats);
+    assert_true(stats.files <= 2 + stats.disk_bytes / (3 << 20));
+    struct log_block block = {0};
+    MUST(log_store_read(store, &(struct log_range){2, last, UINT64_MAX}, &block, error));
+    assert_int_equal(block.count, last - 1);
+    log_block_clear(&block);
+    log_store_close(store);
+    place_close(&place);
+}
+
 static void what_can_be_smaller_is_smaller_in_the_log_s_files(void **state)
 {
     (void)state;
@@ -973,6 +999,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_cut_that_is_not_durable_gives_no_file_back),
         cmocka_unit_test(what_stays_is_there_wherever_the_log_is_cut),
         cmocka_unit_test(space_is_given_back_only_where_there_is_room_for_what_stays),
+        cmocka_unit_test(a_log_of_very_many_files_is_put_in_order_where_there_is_room),
         cmocka_unit_test(what_can_be_smaller_is_smaller_in_the_log_s_files),
         cmocka_unit_test(a_compacted_log_gives_its_space_back),
         cmocka_unit_test(reading_beside_writing_never_sees_half_of_it),
