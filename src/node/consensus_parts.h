@@ -16,7 +16,8 @@
 
 #define PEERS_MAX BOOK_MAX
 #define LOG_ENTRIES_MAX (1u << 24)   /* of the core: a log of so many refuses proposals */
-#define PEER_WAITING_MAX 64          /* APPENDs held behind a fetch; more: back to probing */
+/* APPENDs held behind a fetch: a whole window, and empty ones. More: back to probing. */
+#define PEER_WAITING_MAX (2 * RAFT_INFLIGHT_MAX)
 #define ORIGINS_MAX (PEERS_MAX + 1)  /* nodes whose batches a leader takes: all that it knows */
 #define ROUNDS_MAX RAFT_READS_MAX
 #define INBOUND_BYTES_MAX (64u << 20)/* frames noted and not yet handled */
@@ -58,8 +59,8 @@ struct held_message {
 
 /* --- peers.c ---------------------------------------------------------------------------------- */
 
-/* Entries that are not in the cache any more, read by the snapshot worker: for one APPEND, or for
- * the data loop (peer 0). */
+/* Entries that are not in the cache any more, read by a worker: for an APPEND and those behind it,
+ * or for the data loop (peer 0). */
 struct fetch {
     struct queue_node node; /* in consensus.fetches */
     struct job job;

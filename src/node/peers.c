@@ -19,6 +19,7 @@
 #include "base/panic.h"
 #include "machine/entry.h"
 
+#define FETCH_BYTES ((size_t)2 << 20) /* for further APPENDs, which all leave in one turn */
 #define FRAMES_PER_FLUSH 64 /* the core's outbox has room for the replies to these */
 
 /* --- who there is ----------------------------------------------------------------------------- */
@@ -280,6 +281,29 @@ static bool collect_cached(const struct consensus *c, const struct raft_message 
     return true;
 }
 
+static const struct raft_message *held_at(const struct queue_node *node)
+{
+    return node == NULL ? NULL : &container_of(node, struct held_message, node)->message;
+}
+
+/* The entries of m, and of the APPENDs that wait behind it: a read of the log begins with a look
+ * into each of its newer files, however few entries it takes. */
+static struct log_range range_to_fetch(const struct consensus *c, const struct peer *p,
+                                       const struct raft_message *m)
+{
+    raft_index last = m->index + m->entry_count;
+    size_t bytes = 0;
+    for (const struct queue_node *at = queue_first(&p->waiting);
+         at != NULL && held_at(at)->term == c->term && held_at(at)->index == last &&
+         bytes < FETCH_BYTES;
+         at = queue_next(&p->waiting, at)) {
+        struct raft_entry e;
+        for (uint32_t i = 0; i < held_at(at)->entry_count; i++)
+            bytes += raft_entry_at(c->raft, ++last, &e) ? e.size : 0;
+    }
+    return (struct log_range){m->index + 1, MIN(last, c->cache.first - 1), SIZE_MAX};
+}
+
 static void send_append(struct consensus *c, const struct raft_message *m)
 {
     struct peer *p = peer_find(c, m->to);
@@ -291,8 +315,7 @@ static void send_append(struct consensus *c, const struct raft_message *m)
         return;
     }
     if (p->fetch == NULL) {
-        const raft_index to = MIN(m->index + m->entry_count, c->cache.first - 1);
-        const struct log_range range = {m->index + 1, to, SIZE_MAX};
+        const struct log_range range = range_to_fetch(c, p, m);
         p->fetch = fetch_start(c, p->node, &range);
         p->fetch->message = *m;
         return;
@@ -318,23 +341,25 @@ void peers_send(struct consensus *c, const struct raft_message *m)
     send_parts(c, m, &none);
 }
 
-/* Whether what was read is still what the message means, of the terms the core knows; the rest of
- * its entries is in the cache. */
-static bool collect_fetched(const struct consensus *c, const struct fetch *f, struct append *a)
+/* Whether what was read is still what m means, of the terms the core knows; the rest of its entries
+ * is in the cache. */
+static bool collect_fetched(const struct consensus *c, const struct fetch *f,
+                            const struct raft_message *m, struct append *a)
 {
-    const struct raft_message *m = &f->message;
-    const size_t count = f->range.to - f->range.from + 1;
-    if (f->status != STATUS_OK || f->block.count != count || m->term != c->term)
+    if (f->status != STATUS_OK || f->block.count != f->range.to - f->range.from + 1 ||
+        m->term != c->term || m->index + 1 < f->range.from || m->index >= f->range.to)
         return false;
-    for (size_t i = 0; i < count; i++) {
-        const struct log_entry *read = &f->block.entries[i];
+    const uint32_t count = (uint32_t)MIN(m->entry_count, f->range.to - m->index);
+    for (uint32_t i = 0; i < count; i++) {
+        const raft_index index = m->index + 1 + i;
+        const struct log_entry *read = &f->block.entries[index - f->range.from];
         struct raft_entry e;
-        if (!raft_entry_at(c->raft, f->range.from + i, &e) || e.term != read->term)
+        if (!raft_entry_at(c->raft, index, &e) || e.term != read->term)
             return false;
         a->entries[i] = (struct raft_entry){read->term, (uint32_t)read->payload.size, read->kind};
         a->parts[1 + i] = read->payload;
     }
-    return collect_cached(c, m, (uint32_t)count, a);
+    return collect_cached(c, m, count, a);
 }
 
 static void fetch_finished(struct consensus *c, struct fetch *f)
@@ -347,7 +372,7 @@ static void fetch_finished(struct consensus *c, struct fetch *f)
     CHECK(p->fetch == f);
     p->fetch = NULL;
     struct append a;
-    if (collect_fetched(c, f, &a)) {
+    if (collect_fetched(c, f, &f->message, &a)) {
         send_parts(c, &f->message, &a);
     } else {
         if (f->status != STATUS_OK && f->status != STATUS_NOT_FOUND)
@@ -355,16 +380,17 @@ static void fetch_finished(struct consensus *c, struct fetch *f)
         drop_waiting(p);
         p->unreachable = true;
     }
-    fetch_free(f);
-
     struct queue_node *node;
     while (p->fetch == NULL && (node = queue_pop_front(&p->waiting)) != NULL) {
         struct held_message *held = container_of(node, struct held_message, node);
         p->waiting_count--;
-        if (held->message.term == c->term)
+        if (collect_fetched(c, f, &held->message, &a))
+            send_parts(c, &held->message, &a);
+        else if (held->message.term == c->term)
             send_append(c, &held->message);
         free(held);
     }
+    fetch_free(f);
 }
 
 void peers_turn(struct consensus *c)

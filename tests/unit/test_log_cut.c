@@ -29,6 +29,7 @@ struct world {
     uint64_t now_us, mailed, flush_to, terms_before;
     const struct log_job *jobs[JOBS_MAX];
     uint32_t job_count, jobs_written;
+    uint64_t log_reads, sent_to_laggard; /* entries */
 };
 
 static uint64_t wall_ms(void *context)
@@ -46,7 +47,9 @@ static uint64_t boot_us(void *context)
 static void send(void *context, uint64_t to, enum peer_channel channel, const struct bytes *parts,
                  size_t part_count)
 {
-    (void)context, (void)to, (void)channel, (void)parts, (void)part_count;
+    struct world *w = context;
+    (void)channel, (void)parts;
+    w->sent_to_laggard += to == LAGGARD ? part_count - 1 : 0;
 }
 
 static void know_peer(void *context, uint64_t node, const struct peer_address *address)
@@ -65,7 +68,8 @@ static enum submitted submit_log(void *context, const struct log_job *job, bool 
 
 static void run_job(void *context, enum worker worker, struct job *job)
 {
-    (void)context, (void)worker;
+    struct world *w = context;
+    w->log_reads += worker == WORKER_LOG;
     job->work(job);
     job->done(job);
 }
@@ -495,6 +499,17 @@ static void let_pass(struct world *w, uint64_t seconds)
 #define LED_ENTRIES 100
 #define LED_ENTRY_BYTES 1000
 
+static void win_election(struct world *w)
+{
+    assert_non_null(peer_need(w->consensus, LEADER));
+    assert_non_null(peer_need(w->consensus, LAGGARD));
+    while (!is_leader(w->consensus)) {
+        hear(w, (struct raft_message){.type = RAFT_MSG_PRE_VOTE_REPLY, .from = LEADER});
+        if (w->consensus->term > TERM)
+            hear(w, (struct raft_message){.type = RAFT_MSG_VOTE_REPLY, .from = LEADER});
+    }
+}
+
 /* All are committed; log-keep is as much as one of them. */
 static struct world *world_of_leader(void)
 {
@@ -504,13 +519,7 @@ static struct world *world_of_leader(void)
         receive(w, index, index, bytes_of(content, sizeof(content)));
         disk_catches_up(w);
     }
-    assert_non_null(peer_need(w->consensus, LEADER));
-    assert_non_null(peer_need(w->consensus, LAGGARD));
-    while (!is_leader(w->consensus)) {
-        hear(w, (struct raft_message){.type = RAFT_MSG_PRE_VOTE_REPLY, .from = LEADER});
-        if (w->consensus->term > TERM)
-            hear(w, (struct raft_message){.type = RAFT_MSG_VOTE_REPLY, .from = LEADER});
-    }
+    win_election(w);
     peer_has(w, LEADER, LED_ENTRIES);
     assert_int_equal(w->consensus->commit_index, LED_ENTRIES);
     w->consensus->compaction.looked_us = UINT64_MAX / 2; /* as under writes: only flushes cut */
@@ -656,33 +665,58 @@ static void backups_and_saves_wait_as_long_as_a_flush_may_take(void **state)
     world_free(w);
 }
 
+#define SOME_ENTRIES 256
+
+/* Empty ones behind last, up to which all is committed, and applied as soon as it is mailed. */
+static void receive_some(struct world *w, uint64_t last)
+{
+    struct raft_entry entries[SOME_ENTRIES];
+    for (size_t i = 0; i < SOME_ENTRIES; i++)
+        entries[i] = (struct raft_entry){.term = TERM, .kind = RAFT_NOOP};
+    const struct raft_message m = {
+        .type = RAFT_MSG_APPEND, .from = LEADER, .to = SELF, .term = TERM, .index = last,
+        .log_term = TERM, .commit_index = last, .entry_count = SOME_ENTRIES, .entries = entries};
+    struct buf frame = {0};
+    wire_encode_raft(&frame, &(struct wire_raft_out){.message = &m, .entries = entries});
+    consensus_receive(w->consensus, LEADER, buf_bytes(&frame));
+    buf_clear(&frame);
+    turn(w);
+    disk_catches_up(w);
+    w->jobs_written = w->job_count = 0;
+    const struct consensus_mail applied = {.kind = MAIL_APPLIED, .index = w->mailed};
+    assert_true(w->mailed == 0 || mailbox_send(w->inbox, &applied));
+}
+
 /* With a large flush-log-bytes and flush-interval nothing else starts one before the log is full,
  * and takes no more entries. */
 static void a_log_of_very_many_entries_asks_for_a_flush(void **state)
 {
     (void)state;
-    enum { SOME = 256 };
-    struct raft_entry entries[SOME];
-    for (size_t i = 0; i < SOME; i++)
-        entries[i] = (struct raft_entry){.term = TERM, .kind = RAFT_NOOP};
     struct world *w = world_new(1);
-    struct buf frame = {0};
-    for (uint64_t last = 1; w->flush_to == 0; last += SOME) {
+    for (uint64_t last = 1; w->flush_to == 0; last += SOME_ENTRIES) {
         assert_true(last < 1 << 20);
-        const struct raft_message m = {
-            .type = RAFT_MSG_APPEND, .from = LEADER, .to = SELF, .term = TERM, .index = last,
-            .log_term = TERM, .commit_index = last, .entry_count = SOME, .entries = entries};
-        buf_reset(&frame);
-        wire_encode_raft(&frame, &(struct wire_raft_out){.message = &m, .entries = entries});
-        consensus_receive(w->consensus, LEADER, buf_bytes(&frame));
-        turn(w);
-        disk_catches_up(w);
-        w->jobs_written = w->job_count = 0;
-        const struct consensus_mail applied = {.kind = MAIL_APPLIED, .index = w->mailed};
-        assert_true(w->mailed == 0 || mailbox_send(w->inbox, &applied));
+        receive_some(w, last);
     }
     assert_true(w->flush_to > 1 << 18);
-    buf_clear(&frame);
+    world_free(w);
+}
+
+static void a_window_of_small_old_entries_is_read_at_once_and_sent_whole(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1 << 30);
+    uint64_t last = 1;
+    for (; last < 120000; last += SOME_ENTRIES)
+        receive_some(w, last);
+    win_election(w);
+    peer_has(w, LEADER, last + 1);
+    assert_true(w->consensus->cache.first > last / 2);
+    w->log_reads = w->sent_to_laggard = 0;
+    peer_has(w, LAGGARD, 1);
+    for (int i = 0; i < 10; i++)
+        turn(w);
+    assert_int_equal(w->sent_to_laggard, last);
+    assert_in_range(w->log_reads, 1, 3);
     world_free(w);
 }
 
@@ -706,6 +740,7 @@ int main(void)
         cmocka_unit_test(a_transfer_waits_for_a_long_flush_while_its_peer_is_there),
         cmocka_unit_test(backups_and_saves_wait_as_long_as_a_flush_may_take),
         cmocka_unit_test(a_log_of_very_many_entries_asks_for_a_flush),
+        cmocka_unit_test(a_window_of_small_old_entries_is_read_at_once_and_sent_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
