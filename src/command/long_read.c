@@ -265,8 +265,8 @@ bool lookups_go_on(struct exec *x, struct lookups *l)
     }
     if (l->of_keys && x->is_in_worker && (l->left % KEYS_KEPT == 0 || keeps_much(cache)))
         cache_turn(cache); /* it is the worker's own */
-    if (x->rehearsal != NULL && keeps_much(cache)) /* it would hand over all of them */
-        x->is_taken = true;
+    if (x->rehearsal != NULL && keeps_much(cache))
+        x->is_taken = true; /* it would hand over all of them */
     l->left--;
     return !x->is_taken && long_read_goes_on(x);
 }
