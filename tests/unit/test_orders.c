@@ -132,6 +132,7 @@ static void a_held_append_dies_with_its_term(void **state)
     ends_well(n);
 }
 
+#define FORGED 4 /* some are not sent anyway, since the cache has moved on */
 static uint32_t forged;
 
 /* As if the disk still had what these entries have replaced. */
@@ -140,7 +141,7 @@ static void reads_back_what_was_there_before(struct net *n, int slot, struct job
     const struct queue *fetches = &net_consensus(n, slot)->fetches;
     for (struct queue_node *at = queue_first(fetches); at != NULL; at = queue_next(fetches, at)) {
         struct fetch *f = container_of(at, struct fetch, node);
-        if (&f->job != job || f->peer == 0 || f->block.count == 0 || forged > 0)
+        if (&f->job != job || f->peer == 0 || f->block.count == 0 || forged == FORGED)
             continue;
         forged++;
         for (size_t i = 0; i < f->block.count; i++)
@@ -162,7 +163,7 @@ static void entries_read_back_are_compared_with_the_log(void **state)
     net_set_hooks(n, appends_are_of_this_term_and_log, reads_back_what_was_there_before);
     net_start(n, away, false);
     net_run(n, SECOND);
-    assert_int_equal(forged, 1);
+    assert_int_equal(forged, FORGED);
     ends_well(n);
 }
 
