@@ -244,7 +244,7 @@ bool lookups_read_string(struct exec *x, struct lookups *l, uint64_t size)
     return false;
 }
 
-static bool keeps_much(const struct cache *cache)
+bool long_read_keeps_much(const struct cache *cache)
 {
     struct cache_stats stats;
     cache_stats(cache, &stats);
@@ -263,9 +263,9 @@ bool lookups_go_on(struct exec *x, struct lookups *l)
         if (x->is_taken && l->of_args)
             note_uses(x, l->left);
     }
-    if (l->of_keys && x->is_in_worker && (l->left % KEYS_KEPT == 0 || keeps_much(cache)))
+    if (l->of_keys && x->is_in_worker && (l->left % KEYS_KEPT == 0 || long_read_keeps_much(cache)))
         cache_turn(cache); /* it is the worker's own */
-    if (x->rehearsal != NULL && keeps_much(cache))
+    if (x->rehearsal != NULL && long_read_keeps_much(cache))
         x->is_taken = true; /* it would hand over all of them */
     l->left--;
     return !x->is_taken && long_read_goes_on(x);

@@ -20,6 +20,7 @@
 
 #define LONG_READ_HUGE_TIMES 16
 
+struct cache;
 struct long_read;
 struct object;
 
@@ -109,6 +110,8 @@ const struct exec *long_read_first(const struct long_read *r);
 /* Before each key of a database that it comes to, which can take minutes. false: nobody wants the
  * reply any more, the command may end with any. */
 bool long_read_goes_on(const struct exec *x);
+/* Of a worker's own cache: the rows that it has read are to go. */
+bool long_read_keeps_much(const struct cache *cache);
 
 /* After a command of a transaction that was taken. before, size: of the reply when it began. */
 void long_read_leave_out(struct exec *x, const struct reply *before, size_t size);

@@ -5,8 +5,6 @@
 #include "command/acl_user.h"
 #include "machine/machine_internal.h"
 
-#define KEPT_BYTES ((size_t)8 << 20) /* of the rows that they have read */
-
 bool long_calls_are_possible(const struct exec *x)
 {
     return x->long_rows > 0 && !x->machine->follow.is_on &&
@@ -69,11 +67,9 @@ bool long_calls_ran(struct long_calls *c, const struct exec *x, const char *erro
 {
     struct call_count call = {.command = x->command, .calls = 1};
     struct cache *cache = keyspace_cache(x->keyspace);
-    struct cache_stats stats;
     memcpy(call.error_code, error_code, strnlen(error_code, sizeof(call.error_code) - 1));
     long_calls_count(c, &call);
-    cache_stats(cache, &stats);
-    if (stats.bytes > stats.dirty_bytes + KEPT_BYTES)
+    if (long_read_keeps_much(cache))
         cache_turn(cache);
     return long_read_goes_on(x);
 }

@@ -283,7 +283,7 @@ static bool collect_cached(const struct consensus *c, const struct raft_message 
 
 static const struct raft_message *held_at(const struct queue_node *node)
 {
-    return node == NULL ? NULL : &container_of(node, struct held_message, node)->message;
+    return &container_of(node, struct held_message, node)->message;
 }
 
 /* The entries of m, and of the APPENDs that wait behind it: a read of the log begins with a look

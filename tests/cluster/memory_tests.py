@@ -255,12 +255,18 @@ def a_short_answer_about_large_objects_takes_little_memory():
             assert grown < 30, "%s: %d MB more" % (command, grown)
 
 
+def form_with_large_strings(cluster):
+    """The node, and how many strings of 60,000 bytes it has."""
+    cluster.form()
+    node, count = cluster.nodes[0], 3000
+    for keys in range(500, count + 1, 500):  # 180 MB
+        node.call("DEBUG", "POPULATE", keys, "key", 60000)
+    return node, count
+
+
 def a_worker_that_looks_up_large_strings_keeps_few_of_them():
     with Cluster(1, options=["--cache-size", "4mb"]) as cluster:
-        cluster.form()
-        node, count = cluster.nodes[0], 3000
-        for keys in range(500, count + 1, 500):  # 180 MB
-            node.call("DEBUG", "POPULATE", keys, "key", 60000)
+        node, count = form_with_large_strings(cluster)
         node.call("RPUSH", "numbers", *range(count))
         node.call("SAVE")
         script = "for i = 1, 1 do return {redis.call('EXISTS', unpack(ARGV))} end"  # is rehearsed first
@@ -279,10 +285,7 @@ def a_worker_that_looks_up_large_strings_keeps_few_of_them():
 def a_script_that_writes_keeps_few_of_the_rows_that_it_reads():
     """All nodes run it, and run it again at a restart: none would get past it."""
     with Cluster(1, options=["--cache-size", "4mb"]) as cluster:
-        cluster.form()
-        node, count = cluster.nodes[0], 3000
-        for keys in range(500, count + 1, 500):  # 180 MB
-            node.call("DEBUG", "POPULATE", keys, "key", 60000)
+        node, count = form_with_large_strings(cluster)
         node.call("SAVE")
         script = """redis.call('INCR', 'runs')
             local bytes = 0
