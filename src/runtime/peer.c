@@ -204,14 +204,15 @@ static bool is_settled(struct peer_conn *c)
     return c->has_begun || c->link != NULL || peer_tls_accept(c);
 }
 
-/* TLS gives a record at a time. */
+/* In TLS a short read does not say that the socket is empty. */
 static void conn_read(struct peer_conn *c)
 {
     struct peers *p = c->peers;
     char data[READ_BYTES];
     const size_t enough = c->stream.tls == NULL ? sizeof(data) : 1;
     const int reads_max = c->stream.tls == NULL ? READS_PER_EVENT : RECORDS_PER_EVENT;
-    for (int reads = 0; reads < reads_max; reads++) {
+    size_t bytes = 0;
+    for (int reads = 0; reads < reads_max && bytes < READS_PER_EVENT * sizeof(data); reads++) {
         const ssize_t size = stream_read(&c->stream, data, sizeof(data));
         if (size == STREAM_AGAIN)
             return;
@@ -221,6 +222,7 @@ static void conn_read(struct peer_conn *c)
                           size == STREAM_ENDED ? "closed by the other side" : broken_text(c));
             return;
         }
+        bytes += (size_t)size;
         p->stats.bytes_received += (uint64_t)size;
         if (!conn_feed(c, data, (size_t)size) || (size_t)size < enough)
             return;

@@ -1,13 +1,18 @@
 /* stream_tls.c -- a connection's bytes in TLS, behind a handshake that is over.
  *
  * OpenSSL reads whole records, and ahead: what it holds the socket does not tell of. So a read goes
- * on until OpenSSL has nothing left or the caller no room, which has_more tells. */
+ * on until OpenSSL has nothing left or the caller no room, which has_more tells. Its buffer takes
+ * one record of the largest size, so behind a large one the socket is asked again: or a large
+ * request would take a turn of the loop for each 16 KiB. That is done only with room for a whole
+ * record: peers, who do not read ahead, rely on OpenSSL holding nothing after a read. */
 
 #include <limits.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <unistd.h>
 #include "runtime/stream.h"
+
+#define LARGE_RECORD_BYTES 8192 /* to decrypt: several times the work of a read in vain */
 
 /* Of a call that did nothing. Where TLS itself has to write before it can read, or the reverse, the
  * next call does it. */
@@ -39,7 +44,9 @@ static ssize_t tls_read(struct stream *s, void *to, size_t size)
         if (got <= 0)
             break;
         done += (size_t)got;
-        if (!SSL_has_pending(s->tls))
+        const bool asks_again =
+            got >= LARGE_RECORD_BYTES && size - done >= SSL3_RT_MAX_PLAIN_LENGTH;
+        if (!asks_again && !SSL_has_pending(s->tls))
             break;
     }
     const ssize_t why = got > 0 ? 0 : outcome(s, got);

@@ -234,6 +234,24 @@ static void a_record_may_be_read_in_pieces(void **state)
     close_pair(&p);
 }
 
+static void one_read_takes_all_large_records_that_have_come(void **state)
+{
+    static char bytes[6 * SSL3_RT_MAX_PLAIN_LENGTH], got[2 * sizeof(bytes)];
+    struct pair p;
+    assert_true(connect_pair(*state, "client.crt", "client.key", &p));
+    for (size_t at = 0; at < sizeof(bytes); at++)
+        bytes[at] = (char)(at % 251);
+    SSL_set_read_ahead(p.accepted.tls, 0); /* as where its buffer ends with a record */
+    assert_int_equal(stream_write(&p.dialed, bytes, sizeof(bytes)), sizeof(bytes));
+    assert_int_equal(stream_read(&p.accepted, got, sizeof(got)), sizeof(bytes));
+    assert_memory_equal(got, bytes, sizeof(bytes));
+    assert_false(p.accepted.has_more);
+    assert_int_equal(stream_write(&p.dialed, bytes, sizeof(bytes)), sizeof(bytes));
+    assert_int_equal(stream_read(&p.accepted, got, sizeof(bytes) / 2 + 1), sizeof(bytes) / 2);
+    assert_false(p.accepted.has_more); /* no record is begun that may not fit */
+    close_pair(&p);
+}
+
 /* A record that arrives byte by byte is nothing until it is whole. */
 static void a_record_may_arrive_in_pieces(void **state)
 {
@@ -320,6 +338,7 @@ int main(void)
         cmocka_unit_test(a_client_needs_a_certificate_of_the_authority),
         cmocka_unit_test(a_name_is_not_cut_at_a_zero),
         cmocka_unit_test(a_record_may_be_read_in_pieces),
+        cmocka_unit_test(one_read_takes_all_large_records_that_have_come),
         cmocka_unit_test(a_record_may_arrive_in_pieces),
         cmocka_unit_test(what_does_not_fit_goes_on_where_it_stopped),
         cmocka_unit_test(bytes_that_are_not_tls_end_the_stream),
