@@ -180,11 +180,11 @@ void conn_socket_place(struct conn *c)
     }
 }
 
-/* A link passes LINK_BYTES_MAX in a turn, a socket megabytes. Replies slow down who asks for them,
+/* A link passes a part of them in a turn, a socket megabytes. Replies slow down who asks for them,
  * but nothing slows publishers: a client that reads at once would reach its output limit. */
 void conn_socket_pushed(struct conn *c)
 {
-    if (c->out.size + c->parked_bytes <= LINK_BYTES_MAX)
+    if (c->out.size + c->parked_bytes <= LINK_BYTES)
         return;
     c->stays_until_us = c->server->now_us + STAY_US;
     if (c->stream.link != NULL)

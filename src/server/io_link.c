@@ -54,6 +54,7 @@ static ssize_t link_read(struct stream *s, void *to, size_t size)
         return (ssize_t)got;
     if (l->in.capacity > BUFFER_KEPT)
         buf_clear(&l->in);
+    l->wanted = size - got;
     l->has_input = false;
     if (atomic_exchange(&l->input, BUFFER_AWAY) == BUFFER_AWAITED)
         order(l, ORDER_READ);
@@ -70,9 +71,12 @@ static ssize_t link_write(struct stream *s, const void *from, size_t size)
     struct io_link *l = s->link;
     if (l->has_failed)
         return STREAM_BROKEN;
-    if (l->is_leaving || !has_output(l) || l->out.size == LINK_BYTES_MAX)
+    if (l->is_leaving || !has_output(l))
         return STREAM_AGAIN;
-    const size_t taken = MIN(size, LINK_BYTES_MAX - l->out.size);
+    const size_t width = link_width((l->out.size + size) / 2);
+    if (l->out.size >= width)
+        return STREAM_AGAIN;
+    const size_t taken = MIN(size, width - l->out.size);
     buf_append(&l->out, from, taken);
     l->thread->figures.writes += (l->orders & ORDER_WRITE) == 0;
     order(l, ORDER_WRITE);

@@ -56,7 +56,8 @@ static bool claim_input(struct io_link *l)
  * is with the end, which may have come together with bytes. */
 static void read_input(struct io_thread *t, struct io_link *l)
 {
-    const ssize_t got = stream_read(&l->socket, t->buffer, sizeof(t->buffer));
+    const size_t width = link_width(l->wanted);
+    const ssize_t got = stream_read(&l->socket, t->buffer, width);
     if (got == STREAM_AGAIN) {
         l->is_readable = false;
         return;
@@ -64,7 +65,7 @@ static void read_input(struct io_thread *t, struct io_link *l)
     l->end = got > 0 ? STREAM_AGAIN : got;
     if (got > 0)
         buf_append(&l->in, t->buffer, (size_t)got);
-    l->is_readable = l->is_ending || l->socket.tls != NULL || (size_t)got == sizeof(t->buffer);
+    l->is_readable = l->is_ending || l->socket.tls != NULL || (size_t)got == width;
     atomic_store(&l->input, l->is_readable ? BUFFER_AWAITED : BUFFER_HERE);
     note(&t->telling, l, got > 0 && !l->is_ending ? IO_INPUT : IO_INPUT | IO_HUNG_UP);
 }

@@ -13,8 +13,10 @@
  *      one away touches it no more until it comes back.
  *   2. What is given travels in batches: one lock for each thread and turn, and a wake only for a
  *      side that sleeps.
- *   3. A link holds LINK_BYTES_MAX each way at most. Beyond, the client waits, as behind a full
- *      buffer of the kernel.
+ *   3. A link holds LINK_BYTES each way at most. Beyond, the client waits, as behind a full buffer
+ *      of the kernel. A link is filled once in a turn, which may be long; so of large requests and
+ *      replies it holds up to LINK_BYTES_MAX. That is never more than the connection has reserved
+ *      or keeps, where the limits on clients' memory see it.
  *   4. All functions here are for the data loop. */
 
 #ifndef SERVER_IO_THREADS_H
@@ -24,7 +26,8 @@
 #include "base/status.h"
 #include "runtime/stream.h"
 
-#define LINK_BYTES_MAX ((size_t)64 * 1024)
+#define LINK_BYTES ((size_t)64 << 10)
+#define LINK_BYTES_MAX ((size_t)1 << 20)
 #define IO_THREADS_MAX 127 /* beside the data loop */
 
 struct io_link;

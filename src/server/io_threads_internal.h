@@ -50,7 +50,8 @@ struct io_link {
 
     /* of whom has the input */
     struct buf in;
-    ssize_t end; /* behind in: STREAM_ENDED, STREAM_BROKEN; STREAM_AGAIN: no end yet */
+    ssize_t end;   /* behind in: STREAM_ENDED, STREAM_BROKEN; STREAM_AGAIN: no end yet */
+    size_t wanted; /* bytes that the last read of the data loop had room for, and did not get */
 
     struct buf out; /* of whom has the output */
 
@@ -62,6 +63,11 @@ struct io_link {
     uint64_t linger_until_us;
     struct queue_node lingering_node;
 };
+
+static inline size_t link_width(size_t wanted)
+{
+    return MIN(MAX(wanted, LINK_BYTES), LINK_BYTES_MAX);
+}
 
 struct note {
     struct io_link *link;

@@ -237,7 +237,7 @@ static size_t take_a_turn_s_bytes(struct world *w)
 /* Each turn has more for it than a link takes, and less than its socket does. It goes on asking. */
 static void a_client_at_an_io_thread_keeps_up_with_its_pushes(void **state)
 {
-    static const uint8_t message[LINK_BYTES_MAX * 3 / 2];
+    static const uint8_t message[LINK_BYTES * 3 / 2];
     struct world *w = *state;
     struct server *s = w->server;
     s->config.output_limits[CLIENT_NORMAL].hard_bytes = 8 * sizeof(message);

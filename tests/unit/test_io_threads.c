@@ -170,7 +170,7 @@ static void one_client_does_not_keep_a_loop_from_dozing_and_many_do(void **state
     end(&w);
 }
 
-/* What a client does not take stays with the connection, but for LINK_BYTES_MAX. */
+/* What a client does not take stays with the connection, but for a little or half of it. */
 static void a_full_link_takes_no_more_until_there_is_room(void **state)
 {
     (void)state;
@@ -182,7 +182,9 @@ static void a_full_link_takes_no_more_until_there_is_room(void **state)
     size_t done = 0, taken = 0;
     while (done < sizeof(sent)) {
         const ssize_t written = stream_write(&w.stream, sent + done, sizeof(sent) - done);
-        assert_true(written == STREAM_AGAIN || (written > 0 && (size_t)written <= LINK_BYTES_MAX));
+        const size_t most = MIN(LINK_BYTES_MAX, MAX(LINK_BYTES, (sizeof(sent) - done) / 2));
+        assert_true(written == STREAM_AGAIN || (written > 0 && (size_t)written <= most));
+        assert_true(done > 0 || (size_t)written == LINK_BYTES_MAX);
         done += written > 0 ? (size_t)written : 0;
         if (done == sizeof(sent) || !io_link_await(w.stream.link))
             continue;
@@ -199,12 +201,37 @@ static void a_full_link_takes_no_more_until_there_is_room(void **state)
     end(&w);
 }
 
+/* The input is with the data loop while the client sends, so that the thread finds all of it. */
+static size_t next_read_of_much(struct world *w, size_t room_before)
+{
+    static uint8_t bytes[LINK_BYTES_MAX];
+    assert_int_equal(send(w->client, "a", 1, 0), 1);
+    wait_for(w, IO_INPUT);
+    assert_int_equal(send(w->client, bytes, 2 * LINK_BYTES, 0), 2 * LINK_BYTES);
+    assert_int_equal(stream_read(&w->stream, bytes, room_before), 1);
+    wait_for(w, IO_INPUT);
+    return (size_t)stream_read(&w->stream, bytes, sizeof(bytes));
+}
+
+static void a_link_reads_as_much_as_the_connection_has_room_for(void **state)
+{
+    (void)state;
+    const size_t rooms[] = {16, LINK_BYTES * 3 / 2 + 1, LINK_BYTES_MAX};
+    const size_t reads[] = {LINK_BYTES, LINK_BYTES * 3 / 2, 2 * LINK_BYTES};
+    for (size_t i = 0; i < ARRAY_COUNT(rooms); i++) {
+        struct world w;
+        begin(&w, 1);
+        assert_int_equal(next_read_of_much(&w, rooms[i]), reads[i]);
+        end(&w);
+    }
+}
+
 static void a_stream_comes_back_with_all_that_was_under_way(void **state)
 {
     (void)state;
     struct world w;
-    char to[LINK_BYTES_MAX];
-    static const char zeros[LINK_BYTES_MAX];
+    char to[LINK_BYTES];
+    static const char zeros[LINK_BYTES];
     begin(&w, 1);
     assert_int_equal(send(w.client, "unread", 6, 0), 6);
     wait_for(&w, IO_INPUT);
@@ -394,6 +421,7 @@ int main(void)
         cmocka_unit_test(what_comes_while_the_input_is_here_is_read_afterwards),
         cmocka_unit_test(one_client_does_not_keep_a_loop_from_dozing_and_many_do),
         cmocka_unit_test(a_full_link_takes_no_more_until_there_is_room),
+        cmocka_unit_test(a_link_reads_as_much_as_the_connection_has_room_for),
         cmocka_unit_test(a_stream_comes_back_with_all_that_was_under_way),
         cmocka_unit_test(a_link_that_is_leaving_reads_nothing_more),
         cmocka_unit_test(a_closed_link_hears_nothing_of_a_socket_that_lives_on),
