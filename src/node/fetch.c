@@ -38,6 +38,11 @@
 #define WHOLE_PASSES 2                    /* keys, elements; then mostly what the cache dropped: */
 #define LATER_ROWS_MAX 4096               /* of a request beyond its size all would go again */
 
+/* The readers may run all jobs before the loop takes a row. So they put jobs off while the large
+ * values that they have brought take so much, those for entries and the others each. */
+#define BROUGHT_BYTES_MAX ((size_t)8 << 20)
+#define LARGE_VALUE_BYTES 2048 /* smaller ones are bounded by the number of jobs */
+
 #define QUICK_ROWS 256    /* of one request that the loop finds in files itself: 2 to 4 ms */
 #define WAIT_ROWS 16      /* that it reads at a time while it waits for the log: 0.1 ms, */
 #define WAIT_REQUESTS 128 /* and looks at */
@@ -66,7 +71,8 @@ struct fetch {
     struct kv *kv;
     struct buf key, value;
     uint64_t store_version, slept_us;
-    bool is_timed;
+    atomic_size_t *brought_bytes; /* one of fetches.brought_bytes */
+    bool is_timed, is_put_off;
     enum status status;
     struct awaited awaited;
     struct fetch **early;    /* its place in fetches.early; NULL: it has none */
@@ -149,11 +155,21 @@ static bool uses_threads(const struct shard *s, bool is_lone)
 
 /* --- a row ------------------------------------------------------------------------------------ */
 
+static bool is_large(const struct fetch *f)
+{
+    return f->status == STATUS_OK && f->value.size >= LARGE_VALUE_BYTES;
+}
+
 static void work(struct job *job)
 {
     struct fetch *f = container_of(job, struct fetch, job);
+    f->is_put_off = atomic_load(f->brought_bytes) >= BROUGHT_BYTES_MAX;
+    if (f->is_put_off)
+        return;
     f->status = get(&f->shard->o, f->kv, buf_bytes(&f->key), &f->value,
                     f->is_timed ? &f->slept_us : NULL);
+    if (is_large(f))
+        atomic_fetch_add(f->brought_bytes, f->value.size);
 }
 
 static void fetch_free(struct fetch *f)
@@ -230,6 +246,27 @@ static void end_row(struct shard *s, struct awaited awaited)
     fetch_arrived(s, awaited);
 }
 
+static bool is_still_wanted(const struct shard *s, struct bytes key, struct awaited awaited)
+{
+    return (awaited.reads == NULL || !awaited.reads->is_forgotten) && fetch_may_begin(s) &&
+           !shard_stops(s) && cache_lacks(s->cache, key);
+}
+
+static void submit(struct shard *s, struct fetch *f)
+{
+    fetch_submit(s, f->awaited, &f->job, s->fetches.is_shared && !is_slow(s));
+}
+
+static void take_brought(struct shard *s, struct fetch *f)
+{
+    if (f->is_timed)
+        sleeps_note(&s->fetches.sleeps, f->slept_us);
+    take(s, buf_bytes(&f->key), &f->value, f->status, f->store_version);
+    note_presence(s, f->awaited, f->status != STATUS_NOT_FOUND);
+    if (is_large(f))
+        atomic_fetch_sub(f->brought_bytes, f->value.size);
+}
+
 static void move_up(struct shard *s, struct fetch_line *line);
 
 static void done(struct job *job)
@@ -237,10 +274,12 @@ static void done(struct job *job)
     struct fetch *f = container_of(job, struct fetch, job);
     struct shard *s = f->shard;
     struct fetch_line *line = f->line;
-    if (f->is_timed)
-        sleeps_note(&s->fetches.sleeps, f->slept_us);
-    take(s, buf_bytes(&f->key), &f->value, f->status, f->store_version);
-    note_presence(s, f->awaited, f->status != STATUS_NOT_FOUND);
+    if (!f->is_put_off) {
+        take_brought(s, f);
+    } else if (is_still_wanted(s, buf_bytes(&f->key), f->awaited)) {
+        submit(s, f);
+        return;
+    }
     if (f->early != NULL)
         *f->early = NULL;
     end_row(s, f->awaited);
@@ -283,7 +322,8 @@ static struct fetch *begin(struct shard *s, struct bytes key, struct awaited awa
     if (line != NULL)
         line->jobs++;
     f->job.place = place;
-    fetch_submit(s, awaited, &f->job, all->is_shared && !is_slow(s));
+    f->brought_bytes = &all->brought_bytes[is_for_entry(awaited)];
+    submit(s, f);
     return f;
 }
 
@@ -309,12 +349,6 @@ void fetch_for(struct shard *s, struct bytes key, struct awaited awaited)
     }
     buf_append(&line->waiting, &row, sizeof(row));
     buf_append_bytes(&line->waiting, key);
-}
-
-static bool is_still_wanted(const struct shard *s, struct bytes key, struct awaited awaited)
-{
-    return (awaited.reads == NULL || !awaited.reads->is_forgotten) && fetch_may_begin(s) &&
-           !shard_stops(s) && cache_lacks(s->cache, key);
 }
 
 /* Afterwards no row waits in a line that has room for a job. */

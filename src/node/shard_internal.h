@@ -3,6 +3,8 @@
 #ifndef NODE_SHARD_INTERNAL_H
 #define NODE_SHARD_INTERNAL_H
 
+#include <stdatomic.h>
+
 #include "base/heap.h"
 #include "keyspace/expire.h"
 #include "keyspace/graveyard.h"
@@ -47,6 +49,7 @@ struct fetches {
     struct fetch_line entry_lines[FETCH_LINES], other_lines[FETCH_LINES];
     struct queue busy, idle;
     uint32_t busy_count, idle_count, skipped;
+    atomic_size_t brought_bytes[2]; /* that the loop has not taken yet: for others, for entries */
     struct fetch *early[512]; /* for writes that are not committed yet, by the hash of their key */
     uint32_t early_writes;    /* so many more are looked at when they come */
     uint64_t misses_seen;     /* of the cache, when the last batch was under way */

@@ -497,6 +497,38 @@ static void many_large_reads_are_served_in_order_and_leave_room_for_others(void 
     end(&w, r, CLIENTS + 1);
 }
 
+/* As while the loop is busy: the readers run all jobs before it takes a row. */
+static void readers_put_jobs_off_while_they_hold_many_large_values(void **state)
+{
+    (void)state;
+    enum { KEYS = 400, VALUE_BYTES = 60000, HELD = (8 << 20) / VALUE_BYTES + 1 };
+    static struct job *jobs[KEYS];
+    static char text[VALUE_BYTES + 32];
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin_with_room(&w);
+    for (int i = 0; i < KEYS; i++) {
+        sprintf(text, "SET key:%d %0*d", i, VALUE_BYTES, i);
+        write_now(&w, text);
+    }
+    forget_rows(&w);
+    read_many(&w, &r, 0, KEYS);
+    turns(&w);
+    for (uint32_t left = KEYS; left > 0; left -= MIN(left, HELD)) {
+        assert_int_equal(w.fetch_count, left);
+        w.fetch_count = 0;
+        for (uint32_t i = 0; i < left; i++) {
+            jobs[i] = w.fetches[i];
+            jobs[i]->work(jobs[i]);
+        }
+        for (uint32_t i = 0; i < left; i++)
+            jobs[i]->done(jobs[i]);
+    }
+    assert_int_equal(fetched_rows(&w), 0);
+    assert_string_equal(sw_reply(&r), ":400\r\n");
+    end(&w, &r, 1);
+}
+
 static void a_read_waits_only_for_the_beginning_of_a_much_larger_one(void **state)
 {
     (void)state;
@@ -1235,6 +1267,7 @@ int main(void)
         cmocka_unit_test(rows_that_the_cache_cannot_keep_are_not_fetched_without_end),
         cmocka_unit_test(the_rows_of_a_pipeline_are_fetched_side_by_side),
         cmocka_unit_test(many_large_reads_are_served_in_order_and_leave_room_for_others),
+        cmocka_unit_test(readers_put_jobs_off_while_they_hold_many_large_values),
         cmocka_unit_test(a_read_waits_only_for_the_beginning_of_a_much_larger_one),
         cmocka_unit_test(nobody_waits_for_the_rows_of_a_connection_that_has_ended),
         cmocka_unit_test(no_row_leaves_its_line_once_the_workers_have_stopped),
