@@ -179,6 +179,7 @@ static void note(struct consensus *c)
         log_info("disk", "has room again", "level=%s free=%" PRIu64, names[level],
                  space->free_bytes);
     space->own = level;
+    c->status_due = true;
 }
 
 static void done(struct job *job)

@@ -19,6 +19,7 @@
 #define ELECTION_TICKS 2000
 #define ELECTION_S 20
 #define JOBS_MAX 256
+#define RESERVE_BYTES ((uint64_t)1 << 30)
 
 struct world {
     struct kv_mem_disk *disk;
@@ -30,6 +31,7 @@ struct world {
     const struct log_job *jobs[JOBS_MAX];
     uint32_t job_count, jobs_written;
     uint64_t log_reads, sent_to_laggard; /* entries */
+    uint8_t space, space_own;            /* as the data loop was told */
 };
 
 static uint64_t wall_ms(void *context)
@@ -85,6 +87,10 @@ static void turn(struct world *w)
             w->mailed = m.index;
         if (m.kind == MAIL_FLUSH)
             w->flush_to = m.index;
+        if (m.kind == MAIL_STATUS) {
+            w->space = m.space;
+            w->space_own = m.space_own;
+        }
         block_unref(m.block);
     }
 }
@@ -720,6 +726,35 @@ static void a_window_of_small_old_entries_is_read_at_once_and_sent_whole(void **
     world_free(w);
 }
 
+static void have_space(struct world *w, uint64_t free_bytes)
+{
+    w->consensus->o.disk_reserve = RESERVE_BYTES;
+    kv_mem_disk_set_space(w->disk, free_bytes);
+    for (int i = 0; i < 20; i++)
+        turn(w);
+}
+
+/* Disks of one size fill together. It is by its own level that a node flushes and compacts. */
+static void the_last_disk_to_fill_is_told_to_its_data_loop(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    const struct raft_message m = {
+        .type = RAFT_MSG_HEARTBEAT, .from = LEADER, .to = SELF, .term = TERM};
+    struct buf frame = {0};
+    wire_encode_raft(&frame, &(struct wire_raft_out){.message = &m, .space = SPACE_LOW});
+    consensus_receive(w->consensus, LEADER, buf_bytes(&frame));
+    buf_clear(&frame);
+    have_space(w, 4 * RESERVE_BYTES);
+    assert_int_equal(w->space, SPACE_LOW);
+    assert_int_equal(w->space_own, SPACE_PLENTY);
+    have_space(w, RESERVE_BYTES - 1);
+    assert_int_equal(w->space_own, SPACE_LOW);
+    have_space(w, 4 * RESERVE_BYTES);
+    assert_int_equal(w->space_own, SPACE_PLENTY);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -741,6 +776,7 @@ int main(void)
         cmocka_unit_test(backups_and_saves_wait_as_long_as_a_flush_may_take),
         cmocka_unit_test(a_log_of_very_many_entries_asks_for_a_flush),
         cmocka_unit_test(a_window_of_small_old_entries_is_read_at_once_and_sent_whole),
+        cmocka_unit_test(the_last_disk_to_fill_is_told_to_its_data_loop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
