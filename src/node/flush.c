@@ -177,7 +177,7 @@ static void done(struct job *job)
 }
 
 /* Rows of graves have no tombstones yet: a compaction would write them again. */
-static uint64_t live_bytes_of(struct shard *s)
+static uint64_t live_bytes_of(const struct shard *s)
 {
     return graveyard_count(s->keyspace) == 0 ? keyspace_used_bytes(s->keyspace) : UINT64_MAX;
 }
@@ -217,8 +217,10 @@ static bool is_dirty(const struct shard *s, struct cache_stats *stats)
 static uint64_t wait_us(const struct shard *s, const struct cache_stats *stats)
 {
     const uint64_t interval_us = s->o.flush_interval_ms * 1000;
-    const bool is_urgent = stats->ranges > 0 || s->space_own != SPACE_PLENTY;
-    return is_urgent ? MIN(interval_us, RANGES_US) : interval_us;
+    if (stats->ranges == 0 && s->space_own == SPACE_PLENTY)
+        return interval_us;
+    const uint64_t times = stats->ranges > 0 ? 1 : shrink_flush_delay(s, live_bytes_of(s));
+    return MIN(interval_us, RANGES_US) * times;
 }
 
 static bool is_wanted(const struct shard *s, const struct cache_stats *stats)

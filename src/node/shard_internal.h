@@ -157,6 +157,7 @@ struct shrink {
     uint64_t look_us, warn_us; /* the next, at the earliest */
     uint32_t steps_left;
     uint32_t steps_put_off; /* until a flush without graves */
+    uint32_t held_flushes;  /* since compactions were last released */
     bool is_released; /* false: compactions may be held */
     bool is_looking;  /* the worker has look */
     struct shrink_look look;
@@ -571,6 +572,8 @@ bool shrink_release(const struct shard_options *o, struct kv *kv, uint64_t outpu
 void shrink_open(struct shard *s, uint64_t live_bytes);
 void shrink_flush_begins(struct shard *s);
 void shrink_flush_ended(struct shard *s, const struct flush *f);
+/* How many times longer than usual a flush waits for its time; 1 unless compactions are held. */
+uint64_t shrink_flush_delay(const struct shard *s, uint64_t live_bytes);
 void shrink_turn(struct shard *s);
 uint64_t shrink_due_us(const struct shard *s);
 

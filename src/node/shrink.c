@@ -28,6 +28,9 @@
 #define DELETED_BYTES_MIN ((uint64_t)64 << 20) /* less is not worth a compaction */
 #define TOMBSTONES_MIN UINT64_C(1000)          /* nor are fewer */
 #define FILLING_BYTES ((uint64_t)8 << 20)      /* lost from one look to the next */
+#define HELD_FLUSHES 4   /* so many double the wait for the next: some 55 files in a day, */
+#define HELD_DOUBLINGS 24 /* and 90 in a year */
+#define HELD_SHARE 16    /* of disk-reserve: so much log and rows are flushed all the same */
 #define FILES_TIMES 4 /* the data's size: more than its rows take, though some hold it twice */
 
 /* --- in the worker ---------------------------------------------------------------------------- */
@@ -125,6 +128,7 @@ static void look_done(struct job *job)
     k->look_us = s->o.clock.boot_us(s->o.clock.context) + LOOK_US;
     k->short_bytes = l->is_short_of_space ? l->free_bytes : UINT64_MAX;
     k->is_released = l->is_released;
+    k->held_flushes = l->is_released ? 0 : k->held_flushes;
     s->durable_due = s->durable_due || l->state_bytes != s->state_bytes; /* space.c counts it */
     s->state_bytes = l->state_bytes;
     if (l->step == SHRINK_ASKED || l->step == SHRINK_COMPLETE) {
@@ -174,6 +178,7 @@ void shrink_flush_ended(struct shard *s, const struct flush *f)
     struct shrink *k = &s->shrink;
     const bool is_short = f->is_short_of_space || s->space_own != SPACE_PLENTY;
     k->live_bytes = f->live_bytes;
+    k->held_flushes = f->is_released ? 0 : k->held_flushes + 1;
     const bool has_graves = f->live_bytes == UINT64_MAX;
     const uint32_t steps = MAX(k->steps_left, k->steps_put_off);
     k->steps_left = has_graves ? 0 : steps;
@@ -183,6 +188,20 @@ void shrink_flush_ended(struct shard *s, const struct flush *f)
     k->tombstones += f->tombstones;
     if (k->tombstones >= MAX(f->state_rows / 2, TOMBSTONES_MIN))
         k->steps_left = MAX(k->steps_left, 1);
+}
+
+/* While compactions are held each flush leaves a file of level 0, and every read opens them all:
+ * one a second would use up the descriptors within hours. So only a flush that makes room is made
+ * at once: one that lets the log be cut, or after which what still lives can be compacted. */
+uint64_t shrink_flush_delay(const struct shard *s, uint64_t live_bytes)
+{
+    const struct shrink *k = &s->shrink;
+    const uint64_t reserve = s->o.disk_reserve;
+    if (k->held_flushes < HELD_FLUSHES || s->space_own != SPACE_LOW ||
+        s->log_bytes + cache_unflushed_bytes(s->cache) >= reserve / HELD_SHARE ||
+        shard_compaction_room(reserve, live_bytes) <= k->short_bytes)
+        return 1;
+    return (uint64_t)1 << MIN(k->held_flushes / HELD_FLUSHES, HELD_DOUBLINGS);
 }
 
 void shrink_turn(struct shard *s)

@@ -247,11 +247,13 @@ bool space_is_short(const struct consensus *c)
            c->space.free_bytes < growth_limit(c) + c->o.disk_reserve;
 }
 
-/* What is deleted makes room by a flush, and what is to be written is known behind one. */
+/* What is deleted makes room by a flush, and what is to be written is known behind one. Below
+ * PLENTY the data loop sees to that. */
 static void flush_in_time(struct consensus *c)
 {
     struct space *space = &c->space;
-    if (!space_is_short(c) || space->unflushed_bytes == 0 || c->now_us < space->flush_us)
+    if (!space_is_short(c) || space->own != SPACE_PLENTY || space->unflushed_bytes == 0 ||
+        c->now_us < space->flush_us)
         return;
     space->flush_us = c->now_us + FLUSH_US;
     deliver_flush(c, c->applied_index);

@@ -755,6 +755,22 @@ static void the_last_disk_to_fill_is_told_to_its_data_loop(void **state)
     world_free(w);
 }
 
+/* Below its limit that is left to the data loop, which knows whether compactions are held. */
+static void flushes_are_asked_for_while_the_disk_nears_its_limit(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    receive_entry(w, 2, 2);
+    const struct consensus_mail applied = {.kind = MAIL_APPLIED, .index = 2, .unflushed_bytes = 1};
+    have_space(w, RESERVE_BYTES - 1);
+    assert_true(mailbox_send(w->inbox, &applied));
+    turn(w);
+    assert_int_equal(w->flush_to, 0);
+    have_space(w, RESERVE_BYTES / 2 * 3);
+    assert_int_equal(w->flush_to, 2);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -777,6 +793,7 @@ int main(void)
         cmocka_unit_test(a_log_of_very_many_entries_asks_for_a_flush),
         cmocka_unit_test(a_window_of_small_old_entries_is_read_at_once_and_sent_whole),
         cmocka_unit_test(the_last_disk_to_fill_is_told_to_its_data_loop),
+        cmocka_unit_test(flushes_are_asked_for_while_the_disk_nears_its_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -164,6 +164,60 @@ static void held_compactions_go_on_without_another_flush(void **state)
     sw_clear(&w);
 }
 
+/* Of so many seconds, with a deletion in each. */
+static unsigned count_flushes(struct sw_world *w, int seconds)
+{
+    unsigned count = 0;
+    for (int i = 0; i < seconds; i++) {
+        const uint64_t durable = w->durable;
+        sw_write(w, NULL, "DEL key:0");
+        sw_settle(w);
+        pass_seconds(w, 1);
+        count += w->durable != durable;
+    }
+    return count;
+}
+
+static void hold_for_an_hour(struct sw_world *w)
+{
+    begin(w);
+    change(w, "INCR", 0, 10);
+    sw_write(w, NULL, "SETRANGE large 3999 x");
+    change(w, "INCR", 0, 1);
+    be_nearly_full(w, RESERVE_BYTES / 4 + 4000);
+    assert_in_range(count_flushes(w, 3600), 10, 50);
+    assert_true(is_held);
+    assert_true(w->durable < w->applied);
+}
+
+static void files_do_not_pile_up_while_compactions_are_held(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    hold_for_an_hour(&w);
+    be_nearly_full(&w, RESERVE_BYTES);
+    assert_in_range(count_flushes(&w, 10), 9, 10);
+    sw_clear(&w);
+}
+
+static void a_flush_that_makes_room_does_not_wait_for_held_compactions(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    hold_for_an_hour(&w);
+    sw_write(&w, NULL, "DEL large");
+    assert_in_range(count_flushes(&w, 2), 1, 2);
+    assert_false(is_held);
+    sw_clear(&w);
+
+    hold_for_an_hour(&w);
+    w.space_own = SPACE_NONE;
+    w.status_due = true;
+    pass_seconds(&w, 2);
+    assert_int_equal(w.durable, w.applied);
+    sw_clear(&w);
+}
+
 static void a_full_disk_is_compacted_to_the_last_level_within_the_reserve(void **state)
 {
     (void)state;
@@ -362,6 +416,8 @@ int main(void)
         cmocka_unit_test(tombstones_of_several_flushes_call_for_one_compaction),
         cmocka_unit_test(tombstones_call_for_a_compaction_once_there_is_room),
         cmocka_unit_test(held_compactions_go_on_without_another_flush),
+        cmocka_unit_test(files_do_not_pile_up_while_compactions_are_held),
+        cmocka_unit_test(a_flush_that_makes_room_does_not_wait_for_held_compactions),
         cmocka_unit_test(a_full_disk_is_compacted_to_the_last_level_within_the_reserve),
         cmocka_unit_test(what_was_deleted_on_a_full_disk_goes_though_some_room_is_back),
         cmocka_unit_test(compactions_that_waited_for_graves_go_on_after_them),
