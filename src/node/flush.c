@@ -68,6 +68,7 @@ static bool next_row(void *context, struct kv_row *row)
     if (!cache_cut_next(f->cut, row))
         return false;
     f->tombstones += row->deleted;
+    f->tombstone_bytes += row->deleted ? row->key.size : 0;
     f->written_bytes += row->key.size + row->value.size;
     return true;
 }

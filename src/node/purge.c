@@ -91,6 +91,11 @@ void purge_turn(struct shard *s)
     s->purging = graveyard_count(s->keyspace) > 0;
     if (!s->purging)
         return;
+    if (shrink_pauses_purge(s)) {
+        if (s->flush.cut == NULL && s->shrink.purge_steps == 0)
+            shard_want_flush(s);
+        return;
+    }
     if (cache_range_room(s->cache) == 0)
         cache_sweep(s->cache, owed);
     const uint64_t began_us = s->o.clock.boot_us(s->o.clock.context);
@@ -113,5 +118,6 @@ void purge_before_apply(struct shard *s)
 
 uint64_t purge_due_us(const struct shard *s)
 {
-    return s->purging ? MAX(s->purge.next_us, s->now_us + PAUSE_US) : NEVER;
+    const bool goes_on = s->purging && s->shrink.purge_steps == 0; /* a look wakes the loop */
+    return goes_on ? MAX(s->purge.next_us, s->now_us + PAUSE_US) : NEVER;
 }

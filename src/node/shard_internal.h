@@ -115,7 +115,7 @@ struct flush {
     bool is_released;    /* compactions are not held after it */
     uint64_t free_bytes; /* of the disk after it; UINT64_MAX: not watched */
     uint64_t live_bytes; /* of keys and values in it; UINT64_MAX: graves were left */
-    uint64_t tombstones; /* that it wrote */
+    uint64_t tombstones, tombstone_bytes; /* that it wrote */
     uint64_t state_rows; /* after it; an estimate */
     uint64_t written_bytes, paced_bytes, look_bytes; /* so far; at the last pause; the next look */
     uint64_t delay_us, paused_us;                    /* for each MiB, by the last look; in all */
@@ -143,7 +143,7 @@ struct shrink_look {
     struct job job;
     struct kv *kv;
     uint64_t live_bytes, free_before;
-    bool is_short_of_space, is_step_due;
+    bool is_short_of_space, is_step_due, purge_waits;
     /* What the worker found: */
     bool is_released;
     enum shrink_step step;
@@ -158,6 +158,9 @@ struct shrink {
     uint32_t steps_left;
     uint32_t steps_put_off; /* until a flush without graves */
     uint32_t held_flushes;  /* since compactions were last released */
+    uint32_t purge_steps;   /* that the purge waits for */
+    uint64_t free_bytes;    /* at the last flush or look */
+    uint64_t tight_bytes;   /* of tombstones flushed into the last room, since it waited */
     bool is_released; /* false: compactions may be held */
     bool is_looking;  /* the worker has look */
     struct shrink_look look;
@@ -574,6 +577,8 @@ void shrink_flush_begins(struct shard *s);
 void shrink_flush_ended(struct shard *s, const struct flush *f);
 /* How many times longer than usual a flush waits for its time; 1 unless compactions are held. */
 uint64_t shrink_flush_delay(const struct shard *s, uint64_t live_bytes);
+/* Whether further tombstones would take the room of the compactions that free their rows. */
+bool shrink_pauses_purge(const struct shard *s);
 void shrink_turn(struct shard *s);
 uint64_t shrink_due_us(const struct shard *s);
 

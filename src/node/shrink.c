@@ -9,6 +9,9 @@
  * Only on a nearly full disk may their output reach into disk-reserve, and not while something else
  * fills it quickly. Where it would take the log's last room, all compactions are held.
  *
+ * A tombstone is as large as the key of its row, and of a set that is all. So the purge waits for a
+ * flush, and then for compactions, before it takes the room that they need.
+ *
  * Free space is short for a while during each compaction, and no flush need follow. So the flush
  * worker looks again and again, for as long as anything waits for room. */
 
@@ -31,6 +34,7 @@
 #define HELD_FLUSHES 4   /* so many double the wait for the next: some 55 files in a day, */
 #define HELD_DOUBLINGS 24 /* and 90 in a year */
 #define HELD_SHARE 16    /* of disk-reserve: so much log and rows are flushed all the same */
+#define PURGE_SHARE 8    /* of disk-reserve: rows of one flush, where the purge lacks room */
 #define FILES_TIMES 4 /* the data's size: more than its rows take, though some hold it twice */
 
 /* --- in the worker ---------------------------------------------------------------------------- */
@@ -84,7 +88,8 @@ static uint64_t output_after_release(const struct shrink_look *l, uint64_t input
 static enum shrink_step step(struct shrink_look *l, const struct shard_options *o, uint64_t input)
 {
     const bool is_filling = l->free_bytes < l->free_before - MIN(l->free_before, FILLING_BYTES);
-    const bool is_stuck = l->is_short_of_space && !is_filling && l->live_bytes != UINT64_MAX;
+    const bool is_stuck =
+        !is_filling && (l->purge_waits || (l->is_short_of_space && l->live_bytes != UINT64_MAX));
     if (!is_stuck && !l->is_step_due)
         return SHRINK_LATER;
     const uint64_t output = MIN(input, l->live_bytes);
@@ -119,6 +124,44 @@ static void look_work(struct job *job)
 
 /* --- in the data loop ------------------------------------------------------------------------- */
 
+static uint64_t purge_bytes(const struct shard *s)
+{
+    return s->o.disk_reserve / PURGE_SHARE;
+}
+
+/* Whether compactions might be held after so many bytes and two more flushes of the purge. */
+static bool is_tight(const struct shard *s, uint64_t bytes)
+{
+    const uint64_t room = shard_compaction_room(s->o.disk_reserve, s->state_bytes);
+    return s->shrink.free_bytes < bytes + 2 * purge_bytes(s) + room;
+}
+
+bool shrink_pauses_purge(const struct shard *s)
+{
+    const uint64_t bytes = cache_unflushed_bytes(s->cache);
+    return s->shrink.purge_steps > 0 || (bytes >= purge_bytes(s) && is_tight(s, bytes));
+}
+
+/* Without room for any compaction the purge goes on: behind it nothing may be left to write. */
+static void count_purge_step(struct shard *s, enum shrink_step step)
+{
+    struct shrink *k = &s->shrink;
+    if (step == SHRINK_COMPLETE || step == SHRINK_NO_ROOM || !is_tight(s, purge_bytes(s)))
+        k->purge_steps = 0;
+    else if (step == SHRINK_ASKED && k->purge_steps > 0)
+        k->purge_steps--;
+}
+
+static void count_tombstones(struct shard *s, const struct flush *f)
+{
+    struct shrink *k = &s->shrink;
+    k->tight_bytes = is_tight(s, 0) ? k->tight_bytes + f->tombstone_bytes : 0;
+    if (k->tight_bytes <= purge_bytes(s) / 2)
+        return;
+    k->tight_bytes = 0;
+    k->purge_steps = f->live_bytes == UINT64_MAX ? KV_LEVELS - 1 : 0;
+}
+
 static void look_done(struct job *job)
 {
     struct shard *s = container_of(job, struct shard, shrink.look.job);
@@ -131,6 +174,8 @@ static void look_done(struct job *job)
     k->held_flushes = l->is_released ? 0 : k->held_flushes;
     s->durable_due = s->durable_due || l->state_bytes != s->state_bytes; /* space.c counts it */
     s->state_bytes = l->state_bytes;
+    k->free_bytes = l->free_bytes;
+    count_purge_step(s, l->step);
     if (l->step == SHRINK_ASKED || l->step == SHRINK_COMPLETE) {
         k->steps_left = l->step == SHRINK_ASKED && k->steps_left > 0 ? k->steps_left - 1 : 0;
         k->tombstones = 0;
@@ -162,6 +207,7 @@ void shrink_open(struct shard *s, uint64_t live_bytes)
         .peak_bytes = s->state_bytes / FILES_TIMES >= used_bytes ? s->state_bytes : used_bytes,
         .live_bytes = live_bytes,
         .short_bytes = UINT64_MAX,
+        .free_bytes = shrink_free_space(&s->o, UINT64_MAX),
         .is_released = shrink_release(&s->o, kv, MIN(live_bytes, s->state_bytes)),
     };
     if (has_halved(&s->shrink))
@@ -179,6 +225,8 @@ void shrink_flush_ended(struct shard *s, const struct flush *f)
     const bool is_short = f->is_short_of_space || s->space_own != SPACE_PLENTY;
     k->live_bytes = f->live_bytes;
     k->held_flushes = f->is_released ? 0 : k->held_flushes + 1;
+    k->free_bytes = f->free_bytes;
+    count_tombstones(s, f);
     const bool has_graves = f->live_bytes == UINT64_MAX;
     const uint32_t steps = MAX(k->steps_left, k->steps_put_off);
     k->steps_left = has_graves ? 0 : steps;
@@ -222,6 +270,7 @@ void shrink_turn(struct shard *s)
         .free_before = k->short_bytes,
         .is_short_of_space = is_short,
         .is_step_due = k->steps_left > 0,
+        .purge_waits = k->purge_steps > 0,
     };
     s->o.workers.submit(s->o.workers.context, WORKER_FLUSH, &k->look.job);
 }
@@ -229,6 +278,7 @@ void shrink_turn(struct shard *s)
 uint64_t shrink_due_us(const struct shard *s)
 {
     const struct shrink *k = &s->shrink;
-    const bool waits = k->steps_left > 0 || !k->is_released || s->space_own != SPACE_PLENTY;
+    const bool waits = k->steps_left > 0 || k->purge_steps > 0 || !k->is_released ||
+                       s->space_own != SPACE_PLENTY;
     return waits && !k->is_looking && s->install.step == INSTALL_NONE ? k->look_us : NEVER;
 }

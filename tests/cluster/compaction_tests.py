@@ -55,12 +55,12 @@ def state_mib(node: Node) -> int:
 
 
 @contextlib.contextmanager
-def node_on_small_disk() -> Iterator[tuple[Node, Client, SmallDisk]]:
+def node_on_small_disk(mib: int = DISK_MIB) -> Iterator[tuple[Node, Client, SmallDisk]]:
     if is_sanitized():
         raise Skipped("a sanitized node does not outrun RocksDB")
     cluster = Cluster(count=1, namespaces=False)
     node = cluster.nodes[0]
-    with SmallDisk(node.home, DISK_MIB) as disk, cluster:
+    with SmallDisk(node.home, mib) as disk, cluster:
         cluster.form()
         yield node, Client(node.address, STUCK_SECONDS), disk
         cluster.check_logs()
@@ -93,4 +93,22 @@ def a_disk_that_was_filled_at_full_speed_is_left_by_deleting() -> None:
         assert_values(client, range(filled // 3, filled), 0)
 
 
-TESTS = [overwriting_at_full_speed_does_not_fill_the_disk, a_disk_that_was_filled_at_full_speed_is_left_by_deleting]
+@needs_mounts
+def a_disk_full_of_sets_is_left_by_deleting() -> None:
+    """Their tombstones are as large as they are, and more than the disk has room for."""
+    with node_on_small_disk(1300) as (node, client, _):
+        filled = 0
+        while call_patiently(client, ["SADD", filled, *(os.urandom(1000) for _ in range(1000))], 3):
+            filled += 1
+        assert filled > 400, filled
+        assert call_patiently(client, ["DEL", *range(1, filled)], STUCK_SECONDS)
+        end = time.monotonic() + 2 * STUCK_SECONDS
+        while state_mib(node) > 300:
+            assert time.monotonic() < end, "%d MiB stay of %d" % (state_mib(node), filled)
+            time.sleep(0.1)
+        assert write(client, 1000, 0)
+        assert len(client.call("SMEMBERS", 0)) == 1000
+
+
+TESTS = [overwriting_at_full_speed_does_not_fill_the_disk, a_disk_that_was_filled_at_full_speed_is_left_by_deleting,
+         a_disk_full_of_sets_is_left_by_deleting]
