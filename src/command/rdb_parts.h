@@ -15,10 +15,13 @@ enum rdb_type { /* as the first byte says; modules' are none of ours */
     RDB_HASH_TIMED = 24, RDB_HASH_TIMED_LISTPACK = 25, /* of 7.4: the same */
     RDB_STREAM_4 = 26, RDB_STREAM_5 = 27,              /* of 8.6 and 8.8 */
     RDB_ARRAY = 28,                                    /* of 8.8 */
+    RDB_HASH_NAMES_LISTPACK = 29, RDB_HASH_TEMPLATE_LISTPACK = 30, /* of 8.10, which no node */
+    RDB_HASH_NAMES_STRINGS = 31, RDB_HASH_TEMPLATE_STRINGS = 32,   /* reads (rdb_templates.h) */
     RDB_LIBRARY = 245,
 };
 
 enum rdb_opcode { /* in a file, in the place of a type; libraries: RDB_LIBRARY */
+    RDB_OPCODE_TEMPLATE = 242,
     RDB_OPCODE_SLOT_IMPORT = 243, /* of Valkey; in Redis: KEY_META, for modules */
     RDB_OPCODE_SLOT_INFO = 244,
     RDB_OPCODE_MODULE_AUX = 247,

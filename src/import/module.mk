@@ -4,7 +4,8 @@ libimport_a_CFLAGS = $(AM_CFLAGS) $(HIREDIS_CFLAGS)
 libimport_a_SOURCES = %D%/address.c %D%/address.h %D%/commands.c %D%/commands.h %D%/follower.c \
 	%D%/follower.h %D%/input.c %D%/input.h %D%/mover.c %D%/mover.h %D%/parent.c %D%/parent.h %D%/psync.c %D%/psync.h %D%/rdb_file.c %D%/rdb_file.h \
 	%D%/delivery.c %D%/delivery.h %D%/sidecar.c %D%/sidecar.h %D%/spool.c %D%/spool.h %D%/tunnel.c %D%/tunnel.h \
-	%D%/rdb_forms.c %D%/rdb_forms.h %D%/rdb_groups.c %D%/rdb_groups.h %D%/rdb_pieces.c %D%/rdb_pieces.h
+	%D%/rdb_forms.c %D%/rdb_forms.h %D%/rdb_groups.c %D%/rdb_groups.h %D%/rdb_pieces.c %D%/rdb_pieces.h \
+	%D%/rdb_templates.c %D%/rdb_templates.h
 
 bin_PROGRAMS += avow-import
 avow_import_SOURCES = %D%/main.c %D%/batcher.c %D%/batcher.h %D%/digest.c %D%/digest.h %D%/file_list.c %D%/file_list.h %D%/progress.c %D%/progress.h \

@@ -13,48 +13,48 @@
 #include "command/rdb_parts.h"
 #include "import/rdb_forms.h"
 #include "import/rdb_pieces.h"
+#include "import/rdb_templates.h"
 
 #define MAGIC_SIZE 9   /* "REDIS" and four digits, or "VALKEY" and three */
 #define OPCODE_MIN 128 /* types count up from 0, opcodes down from 255 */
-#define LIBRARY_SIZE_MAX (64 << 20)
 
 struct rdb_file {
     struct input *in;
     const struct rdb_visitor *visitor;
     struct rdb_key key;
     unsigned version;
-    struct buf name, payload, scratch;
+    struct buf name, payload;
+    struct templates templates;
 };
+
+static bool take_string(void *to, const struct rdb_value *value)
+{
+    buf_set(to, value->elements[0]);
+    return true;
+}
 
 /* A string as it is meant: packed ones unpacked, numbers as their digits. */
 static bool read_string(struct rdb_file *f, struct buf *to)
 {
-    struct rdb_value value;
-    const struct rdb_limits limits = {
-        .level = RDB_LEVEL_NEWER, .elements_max = 1, .unpacked_max = LIBRARY_SIZE_MAX};
-    struct arena arena;
-    buf_reset(&f->scratch);
-    buf_append_u8(&f->scratch, RDB_STRING);
-    f->in->copy = &f->scratch;
-    const bool right = form_skip(f->in, "S");
-    f->in->copy = NULL;
-    if (!right)
-        return false;
-    rdb_put_footer(&f->scratch, 0);
-    arena_init(&arena);
-    const enum rdb_result result = rdb_read(buf_bytes(&f->scratch), &limits, &arena, &value);
-    buf_reset(to);
-    if (result == RDB_OK)
-        buf_append_bytes(to, value.elements[0]);
-    rdb_value_clear(&value);
-    arena_clear(&arena);
-    return result == RDB_OK || input_fail(f->in, "a string that cannot be unpacked");
+    return form_decode(f->in, RDB_STRING, take_string, to);
 }
 
 static const char *foreign_name(uint8_t type)
 {
     const char *name = rdb_type_name(type);
     return name != NULL ? name : type <= 7 ? FORM_MODULE_NAME : "no type that this build knows";
+}
+
+static bool read_with_template(struct rdb_file *f)
+{
+    struct rdb_key *k = &f->key;
+    if (!template_read_hash(&f->templates, f->in, k->type, &f->payload))
+        return false;
+    if (f->visitor->key == NULL)
+        return true;
+    k->type = RDB_HASH;
+    k->payload = form_seal(&f->payload);
+    return pieces_of_dump(k, f->visitor);
 }
 
 static bool read_key(struct rdb_file *f, uint8_t type)
@@ -66,12 +66,14 @@ static bool read_key(struct rdb_file *f, uint8_t type)
         return false;
     k->type = type;
     k->name = buf_bytes(&f->name);
-    if (!is_known)
+    if (!is_known && !template_is_type(type))
         return input_fail(f->in, "key '%.*s' has a value of type %u: %s",
                           (int)MIN(k->name.size, 64), (const char *)k->name.data, type,
                           foreign_name(type));
     bool goes_on;
-    if (f->visitor->key == NULL)
+    if (template_is_type(type))
+        goes_on = read_with_template(f);
+    else if (f->visitor->key == NULL)
         goes_on = form_skip_value(f->in, form_of(type));
     else if (type == FORM_MODULE)
         goes_on = form_skip_value(f->in, form_of(type)) &&
@@ -129,6 +131,8 @@ static bool read_opcode(struct rdb_file *f, uint8_t opcode, bool *is_key)
         return read_expiry(f, 4);
     case RDB_LIBRARY:
         return read_library(f);
+    case RDB_OPCODE_TEMPLATE:
+        return templates_read(&f->templates, f->in);
     case RDB_OPCODE_AUX:
         return read_fact(f);
     case RDB_OPCODE_SIZES:
@@ -191,6 +195,7 @@ static bool read_end(struct rdb_file *f, uint64_t sum)
 bool rdb_file_read(struct input *in, const struct rdb_visitor *visitor)
 {
     struct rdb_file f = {.in = in, .visitor = visitor};
+    templates_init(&f.templates);
     in->sum = 0;
     bool right = read_version(&f), at_end = false;
     while (right && !at_end) {
@@ -205,6 +210,6 @@ bool rdb_file_read(struct input *in, const struct rdb_visitor *visitor)
     right = right && read_end(&f, in->sum);
     buf_clear(&f.name);
     buf_clear(&f.payload);
-    buf_clear(&f.scratch);
+    templates_clear(&f.templates);
     return right;
 }

@@ -9,6 +9,7 @@
 /* With Redis's default settings a node has 8 KiB in a list, and 100 entries in a stream. */
 #define LIST_NODES 16
 #define STREAM_NODES 32
+#define UNPACKED_MAX (64 << 20) /* of a name, a library or a listpack that is read */
 #define COUNTED_HEAD_MAX 17 /* bytes of a head and its count */
 
 /* A stream's tail: facts, groups of { name, facts, pending, consumers of { name, times, ids } }. */
@@ -93,6 +94,27 @@ static bool skip_string(struct input *in)
     default:
         return read_length_from(in, head, &size) && input_skip(in, size);
     }
+}
+
+bool form_decode(struct input *in, uint8_t type,
+                 bool (*take)(void *context, const struct rdb_value *value), void *context)
+{
+    struct rdb_value value;
+    const struct rdb_limits limits = {
+        .level = RDB_LEVEL_NEWER, .elements_max = UINT64_MAX, .unpacked_max = UNPACKED_MAX};
+    struct arena arena;
+    struct buf payload = {0};
+    buf_append_u8(&payload, type);
+    in->copy = &payload;
+    const bool is_there = skip_string(in);
+    in->copy = NULL;
+    arena_init(&arena);
+    const enum rdb_result result = rdb_read(form_seal(&payload), &limits, &arena, &value);
+    const bool right = is_there && result == RDB_OK && take(context, &value);
+    rdb_value_clear(&value);
+    arena_clear(&arena);
+    buf_clear(&payload);
+    return right || input_fail(in, "a string that cannot be unpacked");
 }
 
 static bool skip_text_score(struct input *in)

@@ -31,6 +31,11 @@ bool form_read_length(struct input *in, uint64_t *length);
 bool form_skip(struct input *in, const char *form);
 bool form_skip_value(struct input *in, const struct form *form);
 
+/* Reads one string as a value of this type. take borrows that, and tells whether it fits. */
+struct rdb_value;
+bool form_decode(struct input *in, uint8_t type,
+                 bool (*take)(void *context, const struct rdb_value *value), void *context);
+
 /* The work of restoring a value, in elements, as its count tells it; 0 for one without items. */
 uint64_t form_elements(struct bytes payload);
 

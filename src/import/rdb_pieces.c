@@ -7,6 +7,7 @@
 #include "command/rdb_parts.h"
 #include "import/rdb_forms.h"
 #include "import/rdb_groups.h"
+#include "import/rdb_templates.h"
 
 #define PIECE_BYTES ((uint64_t)256 << 10) /* unpacked */
 /* Up to these a value stays whole: pieces cost avow-import some round trips. */
@@ -273,18 +274,44 @@ static bool give_dump(const struct rdb_key *key, const struct rdb_visitor *visit
     return right;
 }
 
+static bool lacks_sum(struct bytes payload)
+{
+    return get_le64(bytes_data(payload) + payload.size - 8) == 0;
+}
+
+bool dump_make_plain(struct bytes payload, struct buf *plain)
+{
+    const struct templates none = {0};
+    struct input in;
+    if (payload.size <= RDB_FOOTER_SIZE)
+        return false;
+    uint8_t type = *bytes_data(payload);
+    const bool is_marked = type == RDB_OPCODE_SLOT_IMPORT;
+    if (!lacks_sum(payload) && !((is_marked || template_is_type(type)) && has_right_sum(payload)))
+        return false;
+    open_dump(&in, payload);
+    bool right = !is_marked || (form_skip(&in, FORM_KEY_META) && input_u8(&in, &type));
+    if (right && template_is_type(type)) {
+        right = template_read_hash(&none, &in, type, plain) && in.ahead.size == 0;
+    } else if (right) {
+        buf_set(plain, bytes_of(&type, 1));
+        buf_append_bytes(plain, buf_bytes(&in.ahead));
+    }
+    if (right)
+        form_seal(plain);
+    input_close(&in);
+    return right;
+}
+
 bool pieces_of_dump(const struct rdb_key *key, const struct rdb_visitor *visitor)
 {
-    struct input in;
+    struct buf plain = {0};
     struct rdb_key bare = *key;
-    if (key->type != RDB_OPCODE_SLOT_IMPORT || !has_right_sum(key->payload))
-        return give_dump(key, visitor);
-    open_dump(&in, key->payload);
-    if (form_skip(&in, FORM_KEY_META) && in.ahead.size > 0) {
-        bare.type = *buf_data(&in.ahead);
-        bare.payload = form_seal(&in.ahead);
+    if (dump_make_plain(key->payload, &plain)) {
+        bare.type = *buf_data(&plain);
+        bare.payload = buf_bytes(&plain);
     }
     const bool right = give_dump(&bare, visitor);
-    input_close(&in);
+    buf_clear(&plain);
     return right;
 }

@@ -32,4 +32,8 @@ bool pieces_read(struct input *in, const struct rdb_key *key, struct buf *memory
 /* The same of a key with the payload of a DUMP. */
 bool pieces_of_dump(const struct rdb_key *key, const struct rdb_visitor *visitor);
 
+/* The payload of a newer Redis as a node takes it: without what modules have attached, without a
+ * template, and with a checksum where it has 0. False: it needs none of this, or is damaged. */
+bool dump_make_plain(struct bytes payload, struct buf *plain);
+
 #endif

@@ -6,6 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "import/rdb_pieces.h"
+#include "resp/resp_write.h"
+
 static bool send_key(void *context, const struct rdb_key *key)
 {
     const struct sender *s = context;
@@ -60,11 +63,35 @@ static bool forward_function(struct target *target, const struct buf *raw)
     return right;
 }
 
+/* RESTORE key ttl payload ...: so Redis 8.10 passes on HIMPORT SET, and rewrites its hashes. */
+static bool forward_restore(struct target *target, struct bytes raw, const char *name)
+{
+    struct buf plain = {0}, request = {0};
+    struct bytes rest = raw;
+    if (command_take_count(&rest) >= 4) {
+        for (int i = 0; i < 3; i++)
+            command_take_word(&rest);
+        const size_t payload_at = raw.size - rest.size;
+        if (dump_make_plain(command_take_word(&rest), &plain)) {
+            buf_append(&request, raw.data, payload_at);
+            resp_bulk(&request, buf_bytes(&plain));
+            buf_append_bytes(&request, rest);
+            raw = buf_bytes(&request);
+        }
+    }
+    const bool right = target_command(target, raw, name);
+    buf_clear(&plain);
+    buf_clear(&request);
+    return right;
+}
+
 bool command_forward(struct target *target, const struct buf *raw, const char *name)
 {
     if (command_is_noise(name))
         return true;
     if (strcmp(name, "function") == 0 && !target_is_in_multi(target))
         return forward_function(target, raw);
+    if (strcmp(name, "restore") == 0 || strcmp(name, "restore-asking") == 0)
+        return forward_restore(target, buf_bytes(raw), name);
     return target_command(target, buf_bytes(raw), name);
 }

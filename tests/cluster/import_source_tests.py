@@ -248,8 +248,66 @@ def what_stands_between_keys_is_passed_over_by_every_way_in() -> None:
                 wait_until(lambda: is_connected(node), "the cluster does not follow")
                 node.call("REPLICAOF", "NO", "ONE")
                 check()
-        path.write_bytes(b"REDIS0015\xf2\x01\x02" + keys + end)
-        assert "opcode 242 of RDB version 15" in run_import(path, *to, status=1)
+        path.write_bytes(b"REDIS0099\xe0\x01\x02" + keys + end)
+        assert "opcode 224 of RDB version 99" in run_import(path, *to, status=1)
+
+
+def length(number: int) -> bytes:
+    return b"\x80" + struct.pack(">I", number)
+
+
+def strings(*texts: bytes) -> bytes:
+    return b"".join(length(len(text)) + text for text in texts)
+
+
+def listpack(*elements: bytes | int) -> bytes:
+    """As a string of an RDB; of numbers below 128 and texts below 64 bytes."""
+    body = b"".join(bytes([e, 1]) if isinstance(e, int) else bytes([0x80 | len(e), *e, len(e) + 1]) for e in elements)
+    return strings(struct.pack("<IH", len(body) + 7, len(elements)) + body + b"\xff")
+
+
+def hashes_with_templates_come_as_plain_ones() -> None:
+    many = [b"%d" % i for i in range(40000)]  # goes in pieces
+    names, values = strings(b"7", b"name"), b"\xc0\x2a" + strings(b"ada")
+    head = b"REDIS0015\xf2\x05\x02" + names + b"\xf2\x00" + length(len(many)) + strings(*many) + b"\xfe\x00"
+    keys = b"\x1e\x01a" + listpack(5, 42, b"ada") + b"\x20\x01b\x05" + values + b"\x20\x01c\x00" + strings(*many[::-1])
+    keys, end = keys + b"\x1e\x01e" + listpack(5, 5, 5), b"\xff" + bytes(8)
+    own = {b"a": b"\x1d\x00" + listpack(7, b"name") + listpack(5, 42, b"ada"), b"b": b"\x1f\x01\x02" + names + values,
+           b"c": b"\xf3\x00\x1f\x00" + listpack(7, b"name") + values, b"d": b"\x04\x02" + strings(b"7", b"42", b"name", b"ada")}
+    small = {b"7": b"42", b"name": b"ada"}
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node, path, to = cluster.nodes[0], Path(cluster.directory, "file"), ("--to", url_of(cluster), "--verify", "all")
+
+        def check(want: dict[bytes, dict[bytes, bytes]]) -> None:
+            found = {key: node.call("HGETALL", key) for key in node.call("KEYS", "*")}
+            assert {key: dict(zip(pairs[::2], pairs[1::2])) for key, pairs in found.items()} == want
+            node.call("FLUSHALL")
+
+        node.call("FLUSHALL")
+        in_file = {b"a": small, b"b": small, b"c": dict(zip(many, many[::-1])), b"e": dict.fromkeys(small, b"5")}
+        path.write_bytes(head + b"\xfc" + struct.pack("<Q", 2 ** 42) + keys + end)
+        assert "4 hashes" in run_import(path, *to)
+        assert [node.call("PEXPIRETIME", key) for key in "ab"] == [2 ** 42, -1]
+        check(in_file)
+        with server_of(head + keys + end, {key: sealed(value) for key, value in own.items()}) as address:
+            run_import("redis://%s:%d" % address, "--scan", *to)
+            check(dict.fromkeys(own, small))
+            node.call("REPLICAOF", *address)
+            wait_until(lambda: is_connected(node), "the cluster does not follow")
+            node.call("REPLICAOF", "NO", "ONE")
+            check(in_file)
+        path.write_bytes(b"".join(encode(["RESTORE", key, 0, value + b"\x0f\x00" + bytes(8), "REPLACE"]) for key, value in own.items()))
+        run_import(path, *to)
+        check(dict.fromkeys(own, small))
+        for wrong, says in ((b"\x20\x01d\x06" + values, "a template that is not there"), (b"\xf2\x05\x00", "the same id"),
+                            (b"\x1e\x01d" + listpack(5, 42), "fewer values"), (b"\x1e\x01d" + listpack(b"x"), "be unpacked"),
+                            (b"\x1f\x01d\x02", "an unknown form"), (b"\xf2\x06" + length(2 ** 32 - 1) + names, "byte ")):
+            path.write_bytes(head + keys + wrong + end)
+            assert says in run_import(path, *to, status=1), says
+        path.write_bytes(encode(["RESTORE", "a", 0, sealed(own[b"a"]).replace(b"ada", b"bob")]))
+        assert "checksum" in run_import(path, *to, status=1)
+        check({})
 
 
 def an_address_means_what_it_says_or_is_refused() -> None:
@@ -303,6 +361,6 @@ def deadlines_of_fields_come_from_a_server_that_runs() -> None:
 
 TESTS = [deadlines_of_fields_come_from_a_server_that_runs,
          long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
-         what_stands_between_keys_is_passed_over_by_every_way_in,
+         what_stands_between_keys_is_passed_over_by_every_way_in, hashes_with_templates_come_as_plain_ones,
          an_address_means_what_it_says_or_is_refused, a_login_without_a_colon_or_a_password_is_that_of_redis_cli,
          a_server_without_the_data_is_not_copied_as_empty, a_redis_cluster_is_copied_whole_or_that_is_told]
