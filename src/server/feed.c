@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/panic.h"
+#include "base/prng.h"
 #include "command/rdb.h"
 #include "keyspace/object.h"
 #include "machine/rdb_export.h"
@@ -23,6 +24,7 @@
 #define FETCH_KEYS 128
 #define LINE_US 1000000 /* signs of life while the file is written */
 #define PING_US 10000000
+#define FIRST_OFFSET_MAX ((uint64_t)1 << 52) /* exact as a double, for tools that watch replicas */
 
 enum feed_state { FEED_SAVES, FEED_SENDS, FEED_STREAMS };
 
@@ -43,6 +45,7 @@ struct feed {
     struct buf functions;   /* the row that tells of all libraries, as it was sent */
     uint64_t installs;      /* of snapshots: their changes are told to nobody */
     uint64_t next_us, sign_us;
+    uint64_t first_offset;  /* of the stream, as the replica counts */
     uint64_t safe, heard_us; /* bytes of the stream that the replica has acknowledged, and when */
 };
 
@@ -376,10 +379,19 @@ uint64_t feeds_turn(struct server *s)
 
 /* --- its begin and its end -------------------------------------------------------------------- */
 
+/* All streams of a cluster have its id, by which a circle is known, but other bytes. A Redis lets
+ * whoever names its id and an offset in its backlog go on without a copy: so they lie far apart. */
+static void name_stream(const struct server *s, struct feed *f, struct buf *out)
+{
+    prng_secret(&f->first_offset, sizeof(f->first_offset));
+    f->first_offset %= FIRST_OFFSET_MAX;
+    buf_printf(out, "+FULLRESYNC %s %llu\r\n", s->shared_id, (unsigned long long)f->first_offset);
+}
+
 static void send_file(struct server *s, struct conn *c, struct exec *x)
 {
     if (arg_is(x, 0, "psync"))
-        buf_printf(x->reply.out, "+FULLRESYNC %s 0\r\n", s->shared_id);
+        name_stream(s, c->feed, x->reply.out);
     c->feed->state = FEED_SENDS;
     c->feed->file_index = s->saving.index;
     rdb_transfer_begin(s, c, x);
@@ -428,7 +440,7 @@ bool feed_save_failed(struct conn *c, struct exec *x, const char *why)
 
 void feed_acknowledged(struct conn *c, uint64_t offset)
 {
-    c->feed->safe = MAX(c->feed->safe, offset);
+    c->feed->safe = MAX(c->feed->safe, offset - MIN(offset, c->feed->first_offset));
     c->feed->heard_us = c->server->now_us;
 }
 

@@ -1,6 +1,6 @@
 /* feed.h -- PSYNC: a stock replica of Redis gets this node's data, and then whatever changes.
  *
- *   PSYNC -> as SAVE -> "+FULLRESYNC id 0", the file -> MULTI, RESTORE, DEL, FLUSHDB ... EXEC
+ *   PSYNC -> as SAVE -> "+FULLRESYNC id offset", the file -> MULTI, RESTORE, DEL ... EXEC
  *
  * What is sent of a key is the value that it has: several changes between two turns count once. So
  * the file and the stream need no common point; what was changed since PSYNC was said is sent

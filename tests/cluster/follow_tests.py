@@ -216,6 +216,30 @@ def a_stock_replica_comes_to_the_same_data() -> None:
             wait_until(lambda: contents(replica.client) == want, "the replica differs after SWAPDB")
 
 
+def no_server_takes_one_copy_s_stream_for_that_of_another() -> None:
+    """Redis goes on without a copy where the id is the same and the offset is in the backlog."""
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+
+        def comes(key: str, *to: Source) -> None:
+            wait_until(lambda: all(server.client.call("GET", key) == b"1" for server in to), key + " does not come")
+
+        with Source(sources()[0], *BACKLOG, "--replicaof", "%s %d" % node.address) as first, \
+                Source(sources()[0], *BACKLOG, "--replicaof", "%s %d" % first.address) as second:
+            comes("formed", first, second)
+            second.client.call("REPLICAOF", "127.0.0.1", 1)
+            first.client.call("REPLICAOF", "127.0.0.1", 1)
+            node.call("SET", "missed", 1)
+            first.client.call("REPLICAOF", *node.address)
+            comes("missed", first)
+            node.call("MSET", "long", "x" * 1000, "later", 1)
+            comes("later", first)
+            second.client.call("REPLICAOF", *first.address)
+            comes("later", second)
+            assert second.client.call("GET", "missed") == b"1"
+
+
 @contextlib.contextmanager
 def strict_source(program: str, *options: str) -> Iterator[Source]:
     """It drops a replica that leaves 8 MB with it, or is silent for 3 s. Its RDB is more than sockets hold."""
@@ -384,7 +408,7 @@ def commands_that_are_too_much_only_together_are_followed() -> None:
 
 
 TESTS = [a_stock_replica_comes_to_the_same_data, what_hinders_a_cluster_to_follow_is_told,
-         a_silent_source_does_not_delay_the_next_replicaof,
+         a_silent_source_does_not_delay_the_next_replicaof, no_server_takes_one_copy_s_stream_for_that_of_another,
          a_busy_source_does_not_drop_a_slow_copy, a_single_copy_leaves_no_writes_with_its_source,
          requests_that_the_leader_gives_up_are_sent_again, a_copy_and_its_backlog_outlast_hand_overs,
          a_cluster_follows_a_server_through_changes_of_its_leader, commands_that_are_too_much_only_together_are_followed]
