@@ -343,8 +343,9 @@ bool config_check_save(struct bytes value, struct buf *canonical, struct error *
 
 bool config_check_shutdown(struct bytes value, struct buf *canonical, struct error *e)
 {
-    static const char *const flags[] = {"default", "save", "nosave", "now", "force", NULL};
-    static const struct config_row row = {.choices = flags};
+    static const char *const flags[] = {"default", "save", "nosave", "now", "force",
+                                        "safe", "failover", NULL};
+    static const struct config_row row = {.choices = flags, .newer_choices = 2};
     struct bytes word = BYTES_NONE;
     next_word(&value, &word);
     while (check_choice(&row, word, canonical, e) == STATUS_OK) {

@@ -313,10 +313,11 @@ static enum status apply_other(struct config *c, const struct bytes *words, size
     if (refusal != NULL)
         return fail(e, STATUS_INVALID, "'%.*s': %s", (int)words[0].size,
                     (const char *)words[0].data, refusal);
-    if (!config_is_newer(words[0]))
+    const char *why_passed = config_why_passed(words[0]);
+    if (why_passed == NULL)
         return fail(e, STATUS_INVALID, "unknown directive '%.*s'", (int)MIN(words[0].size, 64),
                     (const char *)words[0].data);
-    note(c, where, words[0], "is of a later version of Redis or Valkey, and has no effect");
+    note(c, where, words[0], why_passed);
     return STATUS_OK;
 }
 

@@ -16,7 +16,8 @@ static const char *const certificate_names[] = {"off", "CN", "URI", NULL};
 static const char *const no_yes_required[] = {"no", "yes", "required", NULL};
 static const char *const no_yes_clients[] = {"no", "yes", "clients", NULL};
 static const char *const no_yes_local[] = {"no", "yes", "local", NULL};
-static const char *const diskless[] = {"disabled", "on-empty-db", "swapdb", NULL};
+static const char *const diskless[] = {"disabled", "on-empty-db", "swapdb", "flushdb",
+                                       "flush-before-load", NULL};
 static const char *const endpoints[] = {"ip", "hostname", "unknown-endpoint", NULL};
 static const char *const propagation[] = {"ignore", "panic", "panic-on-replicas", NULL};
 static const char *const supervised[] = {"upstart", "systemd", "auto", "no", NULL};
@@ -55,6 +56,8 @@ static const char *const facilities[] = {"user",   "local0", "local1", "local2",
 #define NO_SPECIAL(n, d, ck)                                                        \
     {.name = n, .kind = CONFIG_SPECIAL, .flags = CONFIG_REMEMBERED | CONFIG_WORDS,  \
      .text = d, .check = ck}
+#define HIDDEN_BOOL(n, d) \
+    {.name = n, .kind = CONFIG_BOOL, .flags = CONFIG_REMEMBERED | CONFIG_HIDDEN, .text = d}
 #define HIDDEN_INT(n, d, lo, hi)                                                    \
     {.name = n, .kind = CONFIG_INT, .flags = CONFIG_REMEMBERED | CONFIG_HIDDEN,     \
      .text = d, .min = lo, .max = hi}
@@ -185,6 +188,10 @@ const struct config_row config_rows[] = {
     NO_SPECIAL("save", "", config_check_save),
     HIDDEN_INT("key-load-delay", "0", INT32_MIN, INT32_MAX),
     HIDDEN_INT("rdb-key-save-delay", "0", INT32_MIN, INT32_MAX),
+    HIDDEN_INT("watchdog-period", "0", 0, INT32_MAX),
+    HIDDEN_INT("loading-process-events-interval-bytes", "2097152", 1024, INT32_MAX),
+    HIDDEN_BOOL("use-exit-on-panic", "no"),
+    HIDDEN_BOOL("lua-enable-deprecated-api", "no"),
     NO_BOOL("appendonly", "no"),
     NO_ENUM("appendfsync", "always", appendfsyncs),
     NO_STRING_FIXED("appendfilename", "appendonly.aof"),
@@ -280,7 +287,8 @@ const struct config_row config_rows[] = {
     NO_BOOL("repl-diskless-sync", "yes"),
     NO_INT("repl-diskless-sync-delay", "5", 0, INT_MAX),
     NO_INT("repl-diskless-sync-max-replicas", "0", 0, INT_MAX),
-    NO_ENUM("repl-diskless-load", "disabled", diskless),
+    {.name = "repl-diskless-load", .kind = CONFIG_ENUM, .flags = CONFIG_REMEMBERED,
+     .text = "disabled", .choices = diskless, .newer_choices = 2},
     NO_STRING_FIXED("cluster-config-file", "nodes.conf"),
     NO_INT_FIXED("cluster-port", "0", 0, 65535),
     NO_INT("cluster-node-timeout", "15000", 0, INT64_MAX),
@@ -305,7 +313,7 @@ const struct config_row config_rows[] = {
 
 const size_t config_row_count = ARRAY_COUNT(config_rows);
 
-/* Of Redis 7.2 to 8.8 and Valkey 8 and 9: let pass in a file, without a row. */
+/* Of Redis 7.2 to 8.10 and Valkey 8 and 9: let pass in a file, without a row. */
 static const char *const newer[] = {
     "active-defrag-cycle-us", "aof-load-corrupt-tail-max-size", "aof-rewrite-cpulist",
     "array-slice-size", "array-sparse-kmax", "array-sparse-kmin",
@@ -324,12 +332,36 @@ static const char *const newer[] = {
     "replica-full-sync-buffer-limit", "server-cpulist",
     "slot-migration-max-failover-repl-bytes",
     "unixsocketgroup", "vset-force-single-threaded-execution",
+    "backup-sealed-ttl", "backupdirname", "cluster-bus-port-protected-mode",
+    "hash-max-template-entries", "hash-min-template-entries", "hash-rdb-load-max-template-entries",
+    "hash-rdb-load-min-template-entries", "hash-rdb-load-template-disassembly-threshold",
+    "preload-file",
+    /* which CONFIG GET * does not show there */
+    "cluster-message-gossip-perc", "cluster-ping-interval",
+    "cluster-slot-migration-max-archived-tasks", "cluster-slot-migration-sync-buffer-drain-timeout",
+    "debug-context", "enable-debug-assert", "io-threads-always-active",
+    "lazyexpire-nested-arbitrary-keys", "lua-enable-insecure-api",
+    "min-io-threads-avoid-copy-reply", "min-string-size-avoid-copy-reply",
+    "min-string-size-avoid-copy-reply-threaded", "repl-rdb-channel",
 };
 
-bool config_is_newer(struct bytes name)
+/* Redis 7.0 and later pass over them, so they stay in old files. */
+static const char *const retired[] = {"list-max-ziplist-entries", "list-max-ziplist-value",
+                                      "lua-replicate-commands"};
+
+static bool is_among(struct bytes name, const char *const *names, size_t count)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(newer); i++)
-        if (bytes_equal_nocase_string(name, newer[i]))
+    for (size_t i = 0; i < count; i++)
+        if (bytes_equal_nocase_string(name, names[i]))
             return true;
     return false;
+}
+
+const char *config_why_passed(struct bytes name)
+{
+    if (is_among(name, newer, ARRAY_COUNT(newer)))
+        return "is of a later version of Redis or Valkey, and has no effect";
+    if (is_among(name, retired, ARRAY_COUNT(retired)))
+        return "is of an earlier version of Redis, and has no effect";
+    return NULL;
 }

@@ -8,8 +8,8 @@
 extern const struct config_row config_rows[];
 extern const size_t config_row_count;
 
-/* A directive of Redis 7.2 to 8.8, or of Valkey 8 or 9, that has no row here. */
-bool config_is_newer(struct bytes name);
+/* The note on a directive of another version that has no row here; NULL: it is none of them. */
+const char *config_why_passed(struct bytes name);
 
 /* Checks of CONFIG_SPECIAL rows (config.c). */
 bool config_check_output_limits(struct bytes value, struct buf *canonical, struct error *e);

@@ -9,6 +9,7 @@ import time
 import urllib.request
 
 from avow import SERVER, Client, Cluster, Node, ReplyError, Skipped, free_ports
+from import_tests import Source, sources
 from snapshot_tests import wait_for
 
 STOCK = ["/etc/redis/redis.conf", "/etc/valkey/valkey.conf"]  # of the distribution's packages
@@ -132,6 +133,20 @@ def the_settings_of_redis_5_start_a_node() -> None:
         cluster.wait_writable()
         assert node.call("CONFIG", "GET", "hash-max-ziplist-entries") == [b"hash-max-ziplist-entries", b"512"]
         assert node.call("CONFIG", "GET", "slowlog-max-len") == [b"slowlog-max-len", b"128"]
+
+
+def every_directive_that_a_server_can_write_is_taken() -> None:
+    """Also those that CONFIG GET * hides, and what other versions have."""
+    for program in sources():
+        with tempfile.NamedTemporaryFile() as file:
+            with Source(program, "--enable-debug-command", "yes", configuration=file.name) as source:
+                source.client.call("DEBUG", "CONFIG-REWRITE-FORCE-ALL")
+            with open(file.name, "a") as rewritten:
+                rewritten.write("list-max-ziplist-entries 512\nlist-max-ziplist-value 64\nlua-replicate-commands yes\n"
+                                "repl-diskless-load flushdb\nshutdown-on-sigterm safe failover\nhash-min-template-entries 3\n")
+            checked = subprocess.run([SERVER, file.name, "--port", "6379", "--check-config"],
+                                     capture_output=True, text=True, timeout=60)
+            assert checked.returncode == 0, checked.stderr
 
 
 def a_secret_with_what_an_editor_added_begins_no_cluster() -> None:
@@ -305,7 +320,7 @@ def a_rewritten_file_keeps_owner_and_mode_behind_a_link() -> None:
         assert (after.st_uid, after.st_gid, after.st_mode & 0o777) == (1234, 5678, 0o640), after
 
 
-TESTS = [the_cache_grows_and_shrinks_while_the_node_runs,
+TESTS = [the_cache_grows_and_shrinks_while_the_node_runs, every_directive_that_a_server_can_write_is_taken,
          renamed_commands_do_not_hinder_the_node_itself,
          a_running_cluster_gets_more_databases, what_starts_redis_founds_a_cluster, a_user_that_a_new_cluster_refuses_is_named,
          a_protected_configuration_stays_protected, the_distribution_s_own_file_starts_a_node,
