@@ -331,14 +331,15 @@ static enum status apply(struct config *c, const struct bytes *words, size_t cou
     if (row != NULL) /* an alias takes, and is told, what its name is */
         row = config_row_at(config_row_number(row));
     const bool takes_words = setting == NULL && row->flags & CONFIG_WORDS;
-    if (count < 2 || (count > 2 && !takes_words))
+    const bool is_save = takes_words && strcmp(row->name, "save") == 0; /* alone: as save "" */
+    if ((count < 2 && !is_save) || (count > 2 && !takes_words))
         return fail(e, STATUS_INVALID, "wrong number of values for '%.*s'",
                     (int)MIN(words[0].size, 64), (const char *)words[0].data);
     if (setting != NULL)
         return add_initial(c, setting, words[1], e);
     struct buf value = {0}, canonical = {0};
     struct error why = {0};
-    const bool adds = strcmp(row->name, "save") == 0 && words[1].size > 0; /* save "" empties */
+    const bool adds = is_save && count > 1 && words[1].size > 0; /* save "" empties */
     if (adds)
         buf_printf(&value, "%s ", config_text(c, row));
     join(words + 1, count - 1, &value);
@@ -552,6 +553,34 @@ static enum status read_acl_file(struct config *c, struct error *e)
 
 /* --- command line ----------------------------------------------------------------------------- */
 
+/* argv[0] is "--name", or "--name values" as a line has them; each of the others is one value. */
+static enum status read_option(struct config *c, char **argv, size_t argc, struct error *e)
+{
+    struct buf words = {0};
+    struct bytes word[CONFIG_WORDS_MAX];
+    char where[80];
+    size_t count;
+    enum status status;
+    snprintf(where, sizeof(where), "%.*s", (int)strcspn(argv[0], " \t"), argv[0]);
+    if (!config_split(bytes_from_string(argv[0] + 2), &words, &count)) {
+        status = fail(e, STATUS_INVALID, "%s: unbalanced quotes", where);
+    } else if (count == 0) {
+        status = fail(e, STATUS_INVALID, "%s: unknown directive ''", where);
+    } else if (count + argc - 1 > CONFIG_WORDS_MAX) {
+        status = fail(e, STATUS_INVALID, "%s: more than %d words", where, CONFIG_WORDS_MAX);
+    } else {
+        config_words(buf_bytes(&words), word, count);
+        for (size_t i = 1; i < argc; i++)
+            word[count++] = bytes_from_string(argv[i]);
+        const struct config_row *row = config_find(word[0]);
+        if (count == 1 && row != NULL && row->kind == CONFIG_BOOL) /* --cluster-init alone */
+            word[count++] = BYTES("yes");
+        status = config_directive(c, word, count, where, e);
+    }
+    buf_clear(&words);
+    return status;
+}
+
 enum status config_read_arguments(struct config *c, int argc, char **argv, struct error *e)
 {
     int i = 0;
@@ -561,19 +590,13 @@ enum status config_read_arguments(struct config *c, int argc, char **argv, struc
         i = 1;
     }
     while (i < argc) {
-        struct bytes word[CONFIG_WORDS_MAX];
-        size_t count = 0;
-        if (strncmp(argv[i], "--", 2) != 0)
+        const int first = i++;
+        if (strncmp(argv[first], "--", 2) != 0)
             return fail(e, STATUS_INVALID,
-                        "'%s': a directive on the command line begins with --", argv[i]);
-        const char *where = argv[i];
-        word[count++] = bytes_from_string(argv[i++] + 2);
-        for (; i < argc && strncmp(argv[i], "--", 2) != 0 && count < CONFIG_WORDS_MAX; i++)
-            word[count++] = bytes_from_string(argv[i]);
-        const struct config_row *row = config_find(word[0]);
-        if (count == 1 && row != NULL && row->kind == CONFIG_BOOL) /* --cluster-init alone */
-            word[count++] = BYTES("yes");
-        if (config_directive(c, word, count, where, e) != STATUS_OK)
+                        "'%s': a directive on the command line begins with --", argv[first]);
+        while (i < argc && strncmp(argv[i], "--", 2) != 0)
+            i++;
+        if (read_option(c, argv + first, (size_t)(i - first), e) != STATUS_OK)
             return e == NULL ? STATUS_INVALID : e->status;
     }
     return STATUS_OK;

@@ -184,6 +184,27 @@ static void the_command_line_wins_over_the_file(void **state)
     unlink(path);
 }
 
+static void the_command_line_is_taken_in_the_forms_of_redis(void **state)
+{
+    (void)state;
+    struct config c;
+    struct error e = {0};
+    const char *argv[] = {"--save 60 1", "--save", "--port 7002", "--logfile '/x y'",
+                          "--bind 127.0.0.1", "-::1", "--masterauth", "a \"b"};
+    assert_int_equal(read_all(&c, &e, ARRAY_COUNT(argv), argv), STATUS_OK);
+    assert_string_equal(get(&c, "save"), "");
+    assert_int_equal(c.port, 7002);
+    assert_string_equal(c.logfile, "/x y");
+    assert_string_equal(c.bind, "127.0.0.1 -::1");
+    assert_string_equal(c.masterauth, "a \"b");
+    config_clear(&c);
+    assert_int_not_equal(read_all(&c, &e, 1, (const char *[]){"--masterauth 'secret"}), STATUS_OK);
+    assert_string_equal(e.text, "--masterauth: unbalanced quotes");
+    config_clear(&c);
+    assert_int_not_equal(read_all(&c, &e, 1, (const char *[]){"--"}), STATUS_OK);
+    config_clear(&c);
+}
+
 static void check_bytes_error(struct bytes content, const char *behind_path)
 {
     char path[32];
@@ -922,6 +943,7 @@ int main(void)
         cmocka_unit_test(bad_values_are_refused_in_redis_words),
         cmocka_unit_test(values_are_kept_in_canonical_form),
         cmocka_unit_test(the_command_line_wins_over_the_file),
+        cmocka_unit_test(the_command_line_is_taken_in_the_forms_of_redis),
         cmocka_unit_test(what_is_no_text_is_refused_by_its_line),
         cmocka_unit_test(a_file_of_an_editor_for_windows_is_read),
         cmocka_unit_test(the_file_of_a_replica_is_taken_and_told),
