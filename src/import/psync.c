@@ -163,3 +163,14 @@ void psync_acknowledge(const redisContext *c, uint64_t offset)
     const char *const words[] = {"REPLCONF", "ACK", number};
     send_words(c, words, ARRAY_COUNT(words), &unheard);
 }
+
+bool psync_ask_mark(const redisContext *c, struct error *e)
+{
+    const char *const words[] = {"REPLCONF", "MARK", "*"};
+    return send_words(c, words, ARRAY_COUNT(words), e);
+}
+
+bool psync_is_mark(struct bytes command)
+{
+    return bytes_equal(command, BYTES("*2\r\n$4\r\nPING\r\n$4\r\nmark\r\n"));
+}

@@ -39,5 +39,8 @@ bool psync_ask(struct redisContext *c, const struct psync_question *question, st
 bool psync_read_rdb(struct input *in, const struct psync *p, const struct rdb_visitor *visitor);
 /* Tells the source what is safe here. If that is gone, the input ends, behind what is spooled. */
 void psync_acknowledge(const struct redisContext *c, uint64_t offset);
+/* Of AvowDB alone: a command that is the mark comes behind all that the source has now. */
+bool psync_ask_mark(const struct redisContext *c, struct error *e);
+bool psync_is_mark(struct bytes command);
 
 #endif

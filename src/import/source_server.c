@@ -38,6 +38,7 @@ struct replica {
     uint64_t stream; /* position of the input there */
     uint32_t stream_db; /* selected there */
     uint64_t acked_us, heard_us;
+    bool is_avow;
     bool has_expiretime;      /* PEXPIRETIME; before 7.0 there was PTTL alone */
 };
 
@@ -194,27 +195,39 @@ static bool follow_on(struct replica *r, struct patience *patience, struct buf *
     return right;
 }
 
+/* The offset in AvowDB's INFO counts entries of its log, not bytes of this stream. Builds whose
+ * streams begin at 0 know no marks. */
+static bool ends_by_mark(const struct replica *r)
+{
+    return r->is_avow && r->answer.offset != 0;
+}
+
 /* Until it is asked to end; then to where the source was at that moment. */
 static bool follow(struct replica *r)
 {
     struct buf raw = {0};
     struct patience patience = {0};
     uint64_t end = UINT64_MAX, there = 0;
+    bool is_ending = false;
     bool right = target_select(r->target, r->stream_db);
     fprintf(stderr, "the copy is complete; following what is written (end with Ctrl-C)\n");
     r->heard_us = clock_boot_us();
-    while (right && (end == UINT64_MAX || applied(r) < end)) {
+    while (right && applied(r) < end && !psync_is_mark(buf_bytes(&raw))) {
         acknowledge(r);
         target_keep_replaying(r->target);
-        if (is_asked_to_end && end == UINT64_MAX)
-            right = source_offset(r, &end);
+        if (is_asked_to_end && !is_ending) {
+            is_ending = true;
+            right = ends_by_mark(r) ? psync_ask_mark(r->c, r->e) : source_offset(r, &end);
+        }
         right = right && follow_on(r, &patience, &raw);
         if (right && r->in.ahead.size == 0)
             right = target_finish(r->target);
         progress_show(r->progress, target_done(r->target), 0);
     }
     buf_clear(&raw);
-    if (right && (right = source_offset(r, &there)))
+    if (right && ends_by_mark(r))
+        fprintf(stderr, "followed up to where the source was at Ctrl-C\n");
+    else if (right && (right = source_offset(r, &there)))
         fprintf(stderr, "followed up to offset %" PRIu64 "; the source is at %" PRIu64 "\n",
                 applied(r), there);
     return right && target_finish(r->target);
@@ -327,6 +340,7 @@ static bool run(struct replica *r)
         .id = "", .spool_dir = r->o->follow ? spool_default_dir() : NULL,
         .spool_reserve = SPOOL_RESERVE};
     const struct server_info info = server_info_ask(r->c);
+    r->is_avow = info.is_avow;
     if (!is_fit(r, &info))
         return false;
     if (!r->o->scan && psync_ask(r->c, &question, &r->in, &r->answer, r->e))

@@ -40,13 +40,12 @@ struct feed {
     size_t multi_bytes;     /* of the transaction that is open; 0: none is */
     bool flushed[DATABASES_MAX];
     bool is_flushed, is_lost; /* some of them; it has to begin anew */
-    bool has_selected;
+    bool has_selected, wants_mark;
     uint32_t db;
     struct buf functions;   /* the row that tells of all libraries, as it was sent */
     uint64_t installs;      /* of snapshots: their changes are told to nobody */
     uint64_t next_us, sign_us;
-    uint64_t first_offset;  /* of the stream, as the replica counts */
-    uint64_t safe, heard_us; /* bytes of the stream that the replica has acknowledged, and when */
+    uint64_t safe, heard_us; /* the offset that the replica has acknowledged, and when */
 };
 
 struct changed_key {
@@ -337,6 +336,10 @@ static void stream(struct server *s, struct feed *f)
         put_changes(s, f, out);
     else if (s->now_us - f->sign_us > PING_US)
         put_word(out, "PING");
+    if (f->wants_mark && !has_changes(s, f)) {
+        put_words(out, (struct bytes[]){BYTES("PING"), BYTES("mark")}, 2);
+        f->wants_mark = false;
+    }
     if (out->size == before)
         return;
     f->sign_us = s->now_us;
@@ -361,7 +364,8 @@ static uint64_t turn(struct server *s, struct feed *f)
     }
     if (can_send(s, f))
         stream(s, f);
-    return can_send(s, f) && (f->keys.count > 0 || f->patches.size > 0) ? f->next_us : UINT64_MAX;
+    const bool has_more = f->keys.count > 0 || f->patches.size > 0 || f->wants_mark;
+    return can_send(s, f) && has_more ? f->next_us : UINT64_MAX;
 }
 
 uint64_t feeds_turn(struct server *s)
@@ -381,17 +385,18 @@ uint64_t feeds_turn(struct server *s)
 
 /* All streams of a cluster have its id, by which a circle is known, but other bytes. A Redis lets
  * whoever names its id and an offset in its backlog go on without a copy: so they lie far apart. */
-static void name_stream(const struct server *s, struct feed *f, struct buf *out)
+static void name_stream(const struct server *s, struct buf *out)
 {
-    prng_secret(&f->first_offset, sizeof(f->first_offset));
-    f->first_offset %= FIRST_OFFSET_MAX;
-    buf_printf(out, "+FULLRESYNC %s %llu\r\n", s->shared_id, (unsigned long long)f->first_offset);
+    uint64_t drawn;
+    prng_secret(&drawn, sizeof(drawn));
+    buf_printf(out, "+FULLRESYNC %s %llu\r\n", s->shared_id,
+               (unsigned long long)(1 + drawn % FIRST_OFFSET_MAX));
 }
 
 static void send_file(struct server *s, struct conn *c, struct exec *x)
 {
     if (arg_is(x, 0, "psync"))
-        name_stream(s, c->feed, x->reply.out);
+        name_stream(s, x->reply.out);
     c->feed->state = FEED_SENDS;
     c->feed->file_index = s->saving.index;
     rdb_transfer_begin(s, c, x);
@@ -440,8 +445,13 @@ bool feed_save_failed(struct conn *c, struct exec *x, const char *why)
 
 void feed_acknowledged(struct conn *c, uint64_t offset)
 {
-    c->feed->safe = MAX(c->feed->safe, offset - MIN(offset, c->feed->first_offset));
+    c->feed->safe = MAX(c->feed->safe, offset);
     c->feed->heard_us = c->server->now_us;
+}
+
+void feed_ask_mark(struct conn *c)
+{
+    c->feed->wants_mark = true;
 }
 
 static void release_key(struct dict_node *node)

@@ -27,6 +27,8 @@ local_run feed_begin;
 bool feed_save_failed(struct conn *c, struct exec *x, const char *why);
 /* REPLCONF ACK, of one that has begun; it gets no reply. */
 void feed_acknowledged(struct conn *c, uint64_t offset);
+/* REPLCONF MARK *, likewise: "PING mark" comes in the stream once no change is left to send. */
+void feed_ask_mark(struct conn *c);
 
 /* What the shard applies, in its order. */
 void feeds_changed(struct server *s, const struct key_change *change);

@@ -105,6 +105,10 @@ void local_replconf(struct server *s, struct conn *c, struct exec *x)
             feed_acknowledged(c, (uint64_t)offset);
         return;
     }
+    if (c->feed != NULL && arg_is(x, 1, "mark")) { /* the stream has its reply */
+        feed_ask_mark(c);
+        return;
+    }
     for (uint32_t i = 1; i < x->arg_count; i += 2)
         if (!take_option(c, x, i)) {
             reply_errorf(x, "ERR REPLCONF %.*s is not supported by AvowDB",

@@ -22,7 +22,8 @@ DIGESTS = ["IFDEQ", "IFDNE"]  # Redis 8.8 answers a wrong one twice
 
 
 @contextlib.contextmanager
-def following(source: Source, cluster: Cluster, url: str = "", status: int = 0, says: str = "") -> Iterator[subprocess.Popen[str]]:
+def following(source: Source | None, cluster: Cluster, url: str = "", status: int = 0,
+              says: str = "") -> Iterator[subprocess.Popen[str]]:
     """avow-import has the copy; in the end it comes to where the source is."""
     command = [IMPORT, url or source.url(), "--to", url_of(cluster), "--follow"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
@@ -34,6 +35,22 @@ def following(source: Source, cluster: Cluster, url: str = "", status: int = 0, 
             assert process.returncode == status and says in told, told
         finally:
             process.kill()
+
+
+def another_cluster_is_followed_to_its_last_write() -> None:
+    """Its log has more entries than the stream has bytes, and then far fewer."""
+    with Cluster(1, namespaces=False) as source, Cluster(1, namespaces=False) as target:
+        source.form()
+        target.form()
+        old, new = source.nodes[0], target.nodes[0]
+        for i in range(300):
+            old.call("SET", "early", i)
+        with following(None, target, url_of(source)):
+            old.call("SET", "late", 1)
+        assert new.call("MGET", "early", "late") == [b"299", b"1"]
+        with following(None, target, url_of(source)):
+            old.call("EVAL", "for i = 1, 50000 do redis.call('SET', i, string.rep('x', 200)) end", 0)
+        assert new.call("DBSIZE") == old.call("DBSIZE")
 
 
 def a_replica_is_followed_in_the_database_of_its_stream() -> None:
@@ -236,4 +253,4 @@ TESTS = [all_that_a_source_passes_on_is_followed, an_exec_too_many_is_passed_ove
          a_replica_is_followed_in_the_database_of_its_stream, a_log_moves_deadlines_that_have_passed_since,
          a_late_stream_moves_deadlines_that_have_passed_since, a_log_goes_into_an_older_cluster_with_a_warning,
          an_import_source_reads_what_is_due_and_needs_the_right_to_configure,
-         a_command_of_a_log_may_have_over_a_million_arguments]
+         a_command_of_a_log_may_have_over_a_million_arguments, another_cluster_is_followed_to_its_last_write]
