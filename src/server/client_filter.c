@@ -25,7 +25,7 @@ void client_flags(const struct conn *c, char flags[static CLIENT_FLAGS_MAX])
     flags[n] = '\0';
 }
 
-/* The classes of Redis; ours are normal or pubsub. -1: unknown. */
+/* CLIENT_CLASSES: the reader of a REPLICAOF, as the link to a primary in Redis. -1: unknown. */
 static int type_of(struct bytes name)
 {
     static const struct {
@@ -218,7 +218,8 @@ static bool fits(const struct client_term *term, enum client_trait trait, const 
     const struct session *session = &c->session;
     switch (trait) {
     case TRAIT_ID: return is_one_of(term, c->id);
-    case TRAIT_TYPE: return term->number == (int64_t)conn_class(c);
+    case TRAIT_TYPE:
+        return term->number == (int64_t)(c->is_follower ? CLIENT_CLASSES : conn_class(c));
     case TRAIT_USER: return term->number == session->user;
     case TRAIT_ADDRESS: return is_text(term->text, c->address);
     case TRAIT_LOCAL_ADDRESS: return is_text(term->text, c->local_address);

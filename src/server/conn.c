@@ -568,8 +568,9 @@ void conns_cron(struct server *s)
             c->active_ms = s->now_ms;
         const uint64_t idle_ms = s->now_ms > c->active_ms ? s->now_ms - c->active_ms : 0;
         const bool is_own = c->is_follower || c->is_mover; /* they wait for other servers */
+        const bool is_replica = c->feed != NULL || c->transfer != NULL; /* silent while it loads */
         if (idle_max_ms > 0 && idle_ms > idle_max_ms && c->slot_count == 0 && !c->is_monitor &&
-            !is_own && !pubsub_is_subscriber(c) && !conn_socket_has_input(c) &&
+            !is_own && !is_replica && !pubsub_is_subscriber(c) && !conn_socket_has_input(c) &&
             !conn_socket_has_room(c)) {
             s->stats.idle_closes++;
             conn_close(c, "idle");

@@ -182,5 +182,24 @@ def a_client_that_wants_no_replies_gets_its_file_and_leaves_nothing() -> None:
             wait_until(lambda: node.info("clients")["connected_clients"] == "1", "its connection stays")
 
 
+def links_of_replication_are_neither_idle_nor_normal_clients() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], "--repl-diskless-sync-delay", "0") as source:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("CONFIG", "SET", "timeout", 1)
+        replica, idle = Client(node.address), Client(node.address)
+        replica.send("PSYNC", "?", "-1")
+        wait_until(lambda: b"state=online" in node.call("INFO", "replication"), "the file is not sent")
+        idle.call("CLIENT", "SETNAME", "idle")
+        wait_until(lambda: b"name=idle" not in node.call("CLIENT", "LIST"), "an idle client stays")
+        assert b"state=online" in node.call("INFO", "replication")
+        node.call("REPLICAOF", *source.address)
+        wait_until(lambda: node.info("replication")["master_link_status"] == "up", "it does not follow")
+        link = node.call("CLIENT", "LIST", "TYPE", "master").split()[0]
+        node.call("CLIENT", "KILL", "TYPE", "normal")
+        assert link in node.call("CLIENT", "LIST").split()
+
+
 TESTS = [everyday_changes_of_large_values_go_once_and_not_whole, any_write_on_large_values_reaches_stock_replicas,
-         a_replica_whose_save_fails_asks_once_a_second, a_client_that_wants_no_replies_gets_its_file_and_leaves_nothing]
+         a_replica_whose_save_fails_asks_once_a_second, a_client_that_wants_no_replies_gets_its_file_and_leaves_nothing,
+         links_of_replication_are_neither_idle_nor_normal_clients]
