@@ -197,6 +197,8 @@ static void debug_digest_value(struct exec *x)
 {
     if (are_values_long(x))
         return;
+    struct cache *cache = keyspace_cache(x->keyspace);
+    const uint64_t loads_mark = cache_mark_loads(cache);
     reply_array(x, x->arg_count - 2);
     for (uint32_t i = 2; i < x->arg_count; i++) {
         struct digest d = {{0}};
@@ -204,6 +206,7 @@ static void debug_digest_value(struct exec *x)
         if (object_open(x->keyspace, x->db, x->args[i], &o))
             d = digest_key(&o, 0, false);
         object_close(&o);
+        cache_drop_loads(cache, loads_mark);
         reply_digest(x, &d);
     }
 }

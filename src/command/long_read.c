@@ -208,6 +208,7 @@ struct lookups lookups_of_keys(const struct exec *x, uint64_t count)
 {
     struct lookups l = lookups_of_elements(x, count);
     l.of_keys = true;
+    l.loads_mark = cache_mark_loads(keyspace_cache(x->keyspace));
     return l;
 }
 
@@ -265,6 +266,8 @@ bool lookups_go_on(struct exec *x, struct lookups *l)
     }
     if (l->of_keys && x->is_in_worker && (l->left % KEYS_KEPT == 0 || long_read_keeps_much(cache)))
         cache_turn(cache); /* it is the worker's own */
+    else if (l->of_keys)
+        cache_drop_loads(cache, l->loads_mark);
     if (x->rehearsal != NULL && long_read_keeps_much(cache))
         x->is_taken = true; /* it would hand over all of them */
     l->left--;

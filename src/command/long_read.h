@@ -74,6 +74,7 @@ struct lookups {
     uint64_t left;
     uint64_t bytes;  /* of large strings so far */
     uint64_t misses; /* cache_misses() from which on a worker is asked; UINT64_MAX: no more */
+    uint64_t loads_mark;
     bool of_keys, of_args;
 };
 struct lookups lookups_of_args(const struct exec *x); /* each of them is a key */

@@ -106,7 +106,7 @@ void stream_append(struct exec *x, struct stream *s, struct stream_id id, uint32
 bool stream_delete(struct stream *s, struct stream_id id);
 /* The first entry from id on becomes first; before it there is none. */
 void stream_find_first(struct stream *s, struct stream_id id);
-/* Whether entry id is there; *value: its row, borrowed until the next change. */
+/* Whether entry id is there; *value: its row, borrowed as of object_glance(). */
 bool stream_entry(struct stream *s, struct stream_id id, struct bytes *value);
 /* How many entries there are behind id, by whole nodes, so that it may be some more; stops counting
  * above most. */

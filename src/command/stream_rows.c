@@ -564,7 +564,7 @@ bool stream_entry(struct stream *s, struct stream_id id, struct bytes *value)
 {
     uint8_t key[STREAM_ID_SIZE];
     return s->object.type != TYPE_NONE &&
-           object_get(&s->object, SPACE_ENTRY, stream_id_encode(id, key), value);
+           object_glance(&s->object, SPACE_ENTRY, stream_id_encode(id, key), value);
 }
 
 uint64_t stream_count_behind(struct stream *s, struct stream_id id, uint64_t most)

@@ -164,6 +164,7 @@ struct row *row_keep(struct cache *c, struct bytes key, uint32_t hash, size_t va
 {
     struct row *row = row_new(c, key, value_size);
     table_insert(&c->table, &row->node, hash);
+    cache_note_load(c, row);
     return row;
 }
 
@@ -231,7 +232,6 @@ struct row *row_load(struct cache *c, struct bytes key, uint32_t hash)
         memcpy(row_value(row), value.data, value.size);
     if (!row->is_absent)
         cache_note_read(c, hash);
-    cache_note_load(c, row);
     return row;
 }
 

@@ -54,10 +54,11 @@ void cache_read_failed(const struct error *e) __attribute__((noreturn));
 /* The row's bytes, or false when there is none. Borrowed until this row changes or until the next
  * cache_turn() or cache_drop_loads(), whichever is first. */
 bool cache_get(struct cache *c, struct bytes key, struct bytes *value);
-/* No row leaves while a command runs. false: the cache is well above its size. */
+/* No row leaves while its key is open. false: the cache is well above its size. */
 bool cache_has_room(const struct cache *c);
-/* For who runs any number of commands: a mark before the first, a drop after each. Clean rows that
- * came without room since the mark may go. What was borrowed before the mark stays. */
+/* For who runs any number of commands, or opens any number of keys: a mark before the first, a drop
+ * after each. Clean rows that came without room since the mark may go. What was borrowed before the
+ * mark stays. */
 uint64_t cache_mark_loads(const struct cache *c);
 void cache_drop_loads(struct cache *c, uint64_t mark);
 /* As cache_get(), borrowed until the next call on the cache. Without room, a row that comes from

@@ -227,7 +227,7 @@ void savepoint_note_range(struct cache *c, uint64_t epoch);
 /* --- images (cache_image.c) ------------------------------------------------------------------- */
 
 /* What the store has within bounds, neither of them empty. False: more rows than an image takes.
- * Borrowed until the next cache_turn() or cache_clean(). */
+ * Borrowed until the next cache_turn(), cache_drop_loads() or cache_clean(). */
 bool cache_image_get(struct cache *c, struct kv_range bounds, struct cache_image *image);
 bool cache_image_is_kept(const struct cache *c, struct bytes lower, struct bytes upper);
 struct bytes cache_image_key(const struct cache_image *image, uint32_t i);
@@ -246,7 +246,7 @@ void cache_note_evicted(struct cache *c, const struct row *row, size_t bucket);
 /* It comes back. */
 void cache_note_read(struct cache *c, uint32_t hash);
 
-/* cache_loads.c: row_load() has made it. */
+/* cache_loads.c: row_keep() has made it. */
 void cache_note_load(struct cache *c, const struct row *row);
 
 /* --- where cache.c hands over to the other files ---------------------------------------------- */

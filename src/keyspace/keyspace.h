@@ -247,8 +247,10 @@ struct key_cursor {
     uint32_t db;
     struct cache_cursor rows;
     struct bytes row; /* of the key that was given last */
+    uint64_t loads_mark;
 };
-/* All keys of db that are not due, by (pos, name), from position from on. */
+/* All keys of db that are not due, by (pos, name), from position from on. Each step is a
+ * cache_drop_loads(): close before it what was opened since the walk began. */
 void keyspace_walk(struct keyspace *k, struct key_cursor *cursor, uint32_t db, uint64_t from);
 bool key_cursor_next(struct key_cursor *cursor, struct bytes *name, uint64_t *position,
                      enum type *type);

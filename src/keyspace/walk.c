@@ -21,6 +21,7 @@ static void walk_between(struct keyspace *k, struct key_cursor *cursor, uint32_t
     meta_key(upper, number, to, BYTES_NONE);
     cursor->keyspace = k;
     cursor->db = db;
+    cursor->loads_mark = cache_mark_loads(k->cache);
     cache_cursor_open(k->cache, &cursor->rows, bytes_of(lower, sizeof(lower)),
                       bytes_of(upper, sizeof(upper)), FORWARD);
     cache_cursor_expect_deleted(&cursor->rows);
@@ -49,6 +50,7 @@ bool key_cursor_next(struct key_cursor *cursor, struct bytes *name, uint64_t *po
 {
     struct bytes key, value;
     while (cache_cursor_next(&cursor->rows, &key, &value)) {
+        cache_drop_loads(cursor->keyspace->cache, cursor->loads_mark);
         keyspace_touch(cursor->keyspace, 1);
         struct meta m;
         meta_decode(key, value, &m);

@@ -16,7 +16,8 @@ libmachine_a_CFLAGS = $(AM_CFLAGS) $(LUA_CFLAGS)
 
 MACHINE_TESTS = tests/unit/test_entry tests/unit/test_machine tests/unit/test_machine_same tests/unit/test_bounded \
 	tests/unit/test_waiters tests/unit/test_follow tests/unit/test_script tests/unit/test_script_state tests/unit/test_verify \
-	tests/unit/test_effects tests/unit/test_rdb_export tests/unit/test_import_source tests/unit/test_replay tests/fuzz/fuzz_entry tests/fuzz/fuzz_script
+	tests/unit/test_effects tests/unit/test_rdb_export tests/unit/test_import_source tests/unit/test_replay tests/unit/test_loads \
+	tests/fuzz/fuzz_entry tests/fuzz/fuzz_script
 check_PROGRAMS += $(MACHINE_TESTS)
 
 tests_unit_test_entry_SOURCES = tests/unit/test_entry.c tests/unit/test.h
@@ -50,6 +51,11 @@ tests_unit_test_bounded_SOURCES = tests/unit/test_bounded.c tests/unit/machine_w
 	tests/unit/machine_world.c tests/unit/test.h
 tests_unit_test_bounded_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_bounded_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
+
+tests_unit_test_loads_SOURCES = tests/unit/test_loads.c tests/unit/machine_world.h \
+	tests/unit/machine_world.c tests/unit/test.h
+tests_unit_test_loads_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_loads_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_waiters_SOURCES = tests/unit/test_waiters.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c tests/unit/test.h

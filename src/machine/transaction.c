@@ -71,6 +71,7 @@ static void run_commands(struct machine *m, struct exec *x, const struct request
         struct request command;
         if (!exec_decode_command(r->args[i], &m->arena, &command))
             panic("command %u of a committed transaction is malformed", i);
+        cache_drop_loads(keyspace_cache(m->keyspace), loads_mark);
         settings_refresh(&m->settings, m->keyspace);
         acl_refresh(m->acl, m->keyspace);
         if (reads != NULL && transaction_read_at_origin(m, x, &command, reads))
@@ -83,7 +84,6 @@ static void run_commands(struct machine *m, struct exec *x, const struct request
         if (x->is_taken && x->long_read == NULL) /* all of it waits for room */
             return;
         transaction_end_command(x, &before, size);
-        cache_drop_loads(keyspace_cache(m->keyspace), loads_mark);
     }
 }
 

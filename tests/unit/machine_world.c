@@ -42,6 +42,9 @@ static void reply_end(void *context, uint64_t batch, uint32_t ordinal, const str
     (void)ordinal;
     (void)command;
     assert_ptr_equal(reply->out, &w->replies);
+    struct cache_stats stats;
+    cache_stats(w->cache, &stats);
+    w->cache_bytes_max = MAX(w->cache_bytes_max, stats.bytes);
 }
 
 static void *host_waits(void *context, uint64_t batch, uint32_t ordinal, uint64_t waiter,
@@ -245,7 +248,10 @@ struct request words(struct world *w, const char *text)
 struct request exec_words(struct world *w, const struct watch *watches, uint32_t watch_count,
                           const char *const *commands)
 {
-    struct bytes *args = arena_alloc(&w->arena, 32 * sizeof(*args));
+    size_t command_count = 0;
+    while (commands[command_count] != NULL)
+        command_count++;
+    struct bytes *args = arena_alloc(&w->arena, (32 + command_count) * sizeof(*args));
     struct buf b = {0};
     uint32_t count = 0;
     exec_encode_watches(&b, watches, watch_count);

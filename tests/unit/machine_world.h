@@ -29,6 +29,7 @@ struct world {
     bool deaf;           /* nobody waits for replies */
     size_t reply_size;   /* of the last reply that was given back */
     size_t reply_size_max; /* 0: no bound */
+    size_t cache_bytes_max; /* at the end of an own request, so far */
     struct buf replies;  /* of own requests, one behind the other */
     struct buf events;   /* "expired k|del k|" as the host was told */
     uint32_t local_runs;
