@@ -16,6 +16,7 @@
 #include "keyspace/object_span.h"
 
 #define OFFSET_WALKED_MAX 64 /* members; a longer way is gone by rank */
+#define TIES_WALKED_MAX 256  /* members on an open bound; the same */
 #define KNOWN_MAX 1024 /* members of a range: a script that writes mostly removes them next */
 
 /* --- bounds ----------------------------------------------------------------------------------- */
@@ -80,6 +81,32 @@ static bool is_below_high(const struct zset_range *range, double score, struct b
 {
     const int order = compare_to(range, &range->high, score, member);
     return order < 0 || (order == 0 && !range->high.open);
+}
+
+/* Members in front of a bound: below it, or for a high one up to it. Those of a range by name all
+ * have one score. */
+static uint64_t rank_of_bound(struct object *zset, const struct zset_range *range, bool is_high,
+                              double score)
+{
+    const struct zset_bound *b = is_high ? &range->high : &range->low;
+    const bool with_bound = is_high != b->open; /* what equals the bound is in front, too */
+    const bool by_name = range->by == ZSET_BY_LEX;
+    if (by_name ? b->infinite < 0 : b->score == -INFINITY && !with_bound)
+        return 0;
+    if (by_name ? b->infinite > 0 : b->score == INFINITY && with_bound)
+        return object_count(zset);
+    uint8_t order[sizeof(uint64_t)];
+    struct buf subkey = {0};
+    put_be64(order, by_name ? score_to_order(score) : score_to_order(b->score) + with_bound);
+    buf_append(&subkey, order, sizeof(order));
+    if (by_name) {
+        buf_append_bytes(&subkey, b->name);
+        if (with_bound)
+            buf_append_u8(&subkey, 0); /* the next name */
+    }
+    const uint64_t rank = object_rank(zset, SPACE_SCORE, buf_bytes(&subkey));
+    buf_clear(&subkey);
+    return rank;
 }
 
 /* --- walks ------------------------------------------------------------------------------------ */
@@ -174,6 +201,31 @@ static bool has_left(const struct zset_walk *w)
                                    : !is_above_low(w->range, w->score, w->member);
 }
 
+/* Passes over count members, from the one in hand on, which has so many before it. */
+static void jump_from(struct zset_walk *w, uint64_t before, uint64_t count)
+{
+    if (count >= object_count(w->zset) - before) {
+        w->left = 0;
+        return;
+    }
+    object_cursor_close(&w->cursor);
+    w->has_first = false;
+    object_seek_index(w->zset, &w->cursor, SPACE_SCORE, before + count, w->direction);
+}
+
+/* The member in hand lies on an open bound: passes over all of its score, charged as a walk. */
+static void pass_ties(struct zset_walk *w)
+{
+    struct keyspace *k = w->zset->keyspace;
+    const uint64_t touched = keyspace_touched(k);
+    const bool is_high = w->direction == BACKWARD;
+    const uint64_t below = rank_of_bound(w->zset, w->range, is_high, 0);
+    const uint64_t before = zset_rank(w->zset, w->score, w->member, w->direction);
+    const uint64_t ties = (is_high ? object_count(w->zset) - below : below) - before;
+    jump_from(w, before, ties);
+    keyspace_set_touched(k, touched + ties - 1);
+}
+
 void zset_walk_begin(struct zset_walk *w, struct object *zset, const struct zset_range *range,
                      enum direction direction)
 {
@@ -189,8 +241,11 @@ void zset_walk_begin(struct zset_walk *w, struct object *zset, const struct zset
     } else {
         begin_by_name(w);
     }
-    while (w->left > 0 && !w->has_first && step(w))
+    for (uint64_t steps = 1; w->left > 0 && !w->has_first && step(w); steps++) {
         w->has_first = has_entered(w);
+        if (!w->has_first && steps == TIES_WALKED_MAX && range->by == ZSET_BY_SCORE)
+            pass_ties(w);
+    }
     if (!w->has_first || has_left(w))
         w->left = 0;
 }
@@ -208,15 +263,8 @@ static bool advance(struct zset_walk *w)
 /* Passes over count members, from the one in hand on, in the range or not. */
 static void jump(struct zset_walk *w, uint64_t count)
 {
-    const uint64_t before = zset_rank(w->zset, w->score, w->member, w->direction);
     CHECK(w->has_first);
-    if (count >= object_count(w->zset) - before) {
-        w->left = 0;
-        return;
-    }
-    object_cursor_close(&w->cursor);
-    w->has_first = false;
-    object_seek_index(w->zset, &w->cursor, SPACE_SCORE, before + count, w->direction);
+    jump_from(w, zset_rank(w->zset, w->score, w->member, w->direction), count);
 }
 
 bool zset_walk_next(struct zset_walk *w)
@@ -376,32 +424,6 @@ static void zrevrangebylex(struct exec *x)
 {
     struct selection s = {.range.by = ZSET_BY_LEX, .direction = BACKWARD};
     range_command(x, &s);
-}
-
-/* Members in front of a bound: below it, or for a high one up to it. Those of a range by name all
- * have one score. */
-static uint64_t rank_of_bound(struct object *zset, const struct zset_range *range, bool is_high,
-                              double score)
-{
-    const struct zset_bound *b = is_high ? &range->high : &range->low;
-    const bool with_bound = is_high != b->open; /* what equals the bound is in front, too */
-    const bool by_name = range->by == ZSET_BY_LEX;
-    if (by_name ? b->infinite < 0 : b->score == -INFINITY && !with_bound)
-        return 0;
-    if (by_name ? b->infinite > 0 : b->score == INFINITY && with_bound)
-        return object_count(zset);
-    uint8_t order[sizeof(uint64_t)];
-    struct buf subkey = {0};
-    put_be64(order, by_name ? score_to_order(score) : score_to_order(b->score) + with_bound);
-    buf_append(&subkey, order, sizeof(order));
-    if (by_name) {
-        buf_append_bytes(&subkey, b->name);
-        if (with_bound)
-            buf_append_u8(&subkey, 0); /* the next name */
-    }
-    const uint64_t rank = object_rank(zset, SPACE_SCORE, buf_bytes(&subkey));
-    buf_clear(&subkey);
-    return rank;
 }
 
 /* Whether the range is one of ranks; by name it is that where all scores are the same. */

@@ -147,6 +147,55 @@ static void trimming_what_is_acknowledged_does_not_walk_the_backlog(void **state
     world_clear(&w);
 }
 
+/* --- sorted sets ------------------------------------------------------------------------------ */
+
+#define TIES 5000
+
+static const char *run_charged(struct world *w, const char *text, uint64_t *charge)
+{
+    const uint64_t before = keyspace_touched(w->k);
+    rows_passed = 0;
+    const char *reply = run(w, text);
+    *charge = keyspace_touched(w->k) - before;
+    assert_in_range(rows_passed, 0, TIES / 4);
+    return reply;
+}
+
+/* They are charged all the same: older versions walk them. */
+static void members_on_an_open_bound_are_not_walked(void **state)
+{
+    (void)state;
+    static const char *const alike[][2] = {
+        {"ZRANGEBYSCORE z (0 +inf LIMIT 0 2", "ZRANGEBYSCORE z 0.5 +inf LIMIT 0 2"},
+        {"ZREVRANGEBYSCORE z (0 -inf LIMIT 1 2", "ZREVRANGEBYSCORE z -0.5 -inf LIMIT 1 2"},
+        {"ZRANGEBYSCORE z (0 0.7", "ZRANGEBYSCORE z 0.5 0.7"},
+        {"ZRANGEBYSCORE z (1 +inf", "ZRANGEBYSCORE z 2 +inf"},
+        {"ZREVRANGEBYSCORE z (-inf -inf", "ZREVRANGEBYSCORE none 0 0"},
+    };
+    static const char *const scores[] = {"-inf", "0", "1"};
+    struct world w;
+    char text[64];
+    uint64_t open, closed;
+    world_init(&w, CACHE_BYTES);
+    world_raise_level(&w, FEATURE_LEVEL_MAX);
+    for (int i = 0; i < 3 * TIES; i++) {
+        snprintf(text, sizeof(text), "ZADD z %s m%d", scores[i % 3], i);
+        run(&w, text);
+        if (i == 2 * TIES)
+            world_flush(&w);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(alike); i++) {
+        const char *reply = run_charged(&w, alike[i][0], &open);
+        assert_string_equal(reply, run_charged(&w, alike[i][1], &closed));
+        assert_int_equal(open, closed + TIES);
+    }
+    run(&w, "ZADD z 0.25 a 0.5 b");
+    assert_string_equal(run_charged(&w, "ZREMRANGEBYSCORE z (0 (1", &open), ":2\r\n");
+    assert_string_equal(run(&w, "ZMSCORE z a b"), "*2\r\n$-1\r\n$-1\r\n");
+    assert_string_equal(run(&w, "ZCARD z"), ":15000\r\n");
+    world_clear(&w);
+}
+
 /* --- KEYS ------------------------------------------------------------------------------------- */
 
 /* Of a database with keys that are flushed, changed, deleted and due. *rows: that it walked. */
@@ -206,6 +255,7 @@ int main(void)
         cmocka_unit_test(refused_libraries_leave_no_function_behind),
         cmocka_unit_test(an_entry_is_offered_to_no_more_than_can_have_it),
         cmocka_unit_test(trimming_what_is_acknowledged_does_not_walk_the_backlog),
+        cmocka_unit_test(members_on_an_open_bound_are_not_walked),
         cmocka_unit_test(keys_found_in_memory_are_those_of_a_walk_at_the_same_charge),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
