@@ -10,6 +10,8 @@
 static void watch(struct exec *x)
 {
     const uint32_t number = keyspace_database_number(x->keyspace, x->db);
+    struct cache *cache = keyspace_cache(x->keyspace);
+    const uint64_t loads_mark = cache_mark_loads(cache);
     reply_array(x, x->arg_count - 1);
     for (uint32_t i = 1; i < x->arg_count; i++) {
         struct object o;
@@ -18,6 +20,7 @@ static void watch(struct exec *x)
         reply_int64(x, number);
         reply_int64(x, there ? (int64_t)o.stamp : 0);
         object_close(&o);
+        cache_drop_loads(cache, loads_mark);
     }
 }
 

@@ -28,8 +28,11 @@ static bool watches_hold(struct machine *m, struct exec *x, const struct request
     if (!exec_decode_watches(r->args[0], &m->arena, &watches, &count))
         panic("a committed transaction has malformed watches");
     bool hold = true;
-    for (uint32_t i = 0; i < count && hold; i++)
+    const uint64_t loads_mark = cache_mark_loads(keyspace_cache(m->keyspace));
+    for (uint32_t i = 0; i < count && hold; i++) {
         hold = is_unchanged(x, &watches[i]);
+        cache_drop_loads(keyspace_cache(m->keyspace), loads_mark);
+    }
     if (!keyspace_is_read_only(m->keyspace))
         tell_expired(x);
     return hold;

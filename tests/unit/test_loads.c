@@ -3,6 +3,7 @@
 #include "test.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "machine_world.h"
 
@@ -123,6 +124,24 @@ static void a_transaction_drops_what_its_commands_have_read(void **state)
     }
 }
 
+static void watches_drop_what_they_have_read(void **state)
+{
+    struct world *w = cold(state);
+    struct watch watches[KEYS] = {0};
+    const char *reply = strchr(run_with_keys(w, "WATCH", "string:%d"), '\n');
+    assert_kept_little(w);
+    for (int i = 0; i < KEYS; i++) {
+        char *end;
+        watches[i].number = (uint32_t)strtoul(strchr(reply, ':') + 1, &end, 10);
+        watches[i].stamp = strtoull(strchr(end, ':') + 1, &end, 10);
+        watches[i].key = bytes_from_string(numbered(w, "string:%d", i + 1));
+        reply = end;
+    }
+    const struct request r = exec_words(w, watches, KEYS, (const char *[]){"INCR n", NULL});
+    assert_string_equal(apply_request_of(cold(state), &r), "*1\r\n:1\r\n");
+    assert_kept_little(w);
+}
+
 static void a_script_drops_what_its_walks_have_read(void **state)
 {
     struct world *w = cold(state);
@@ -166,6 +185,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_entry_drops_what_its_requests_have_read),
         cmocka_unit_test(a_transaction_drops_what_its_commands_have_read),
+        cmocka_unit_test(watches_drop_what_they_have_read),
         cmocka_unit_test(a_script_drops_what_its_walks_have_read),
         cmocka_unit_test(commands_over_many_keys_drop_what_they_have_read),
         cmocka_unit_test(digests_drop_what_they_have_read),
