@@ -230,7 +230,8 @@ static bool is_wanted(const struct shard *s, const struct cache_stats *stats)
         return true;
     if (s->flush_wanted || cache_is_pressed(s->cache) || s->log_bytes >= s->o.flush_log_bytes)
         return true;
-    if (stats->dirty_bytes >= stats->size_bytes / DIRTY_SHARE)
+    if (stats->dirty_bytes >= stats->size_bytes / DIRTY_SHARE ||
+        (s->shrink.purge_steps == 0 && shrink_holds_writers(s)))
         return true;
     if (s->apply_us - s->cut_apply_us > s->o.flush_interval_ms * 1000 / REPLAY_SHARE)
         return true;

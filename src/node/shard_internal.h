@@ -158,7 +158,7 @@ struct shrink {
     uint32_t steps_left;
     uint32_t steps_put_off; /* until a flush without graves */
     uint32_t held_flushes;  /* since compactions were last released */
-    uint32_t purge_steps;   /* that the purge waits for */
+    uint32_t purge_steps;   /* that the purge and writers wait for */
     uint64_t free_bytes;    /* at the last flush or look */
     uint64_t tight_bytes;   /* of tombstones flushed into the last room, since it waited */
     bool is_released; /* false: compactions may be held */
@@ -579,6 +579,7 @@ void shrink_flush_ended(struct shard *s, const struct flush *f);
 uint64_t shrink_flush_delay(const struct shard *s, uint64_t live_bytes);
 /* Whether further tombstones would take the room of the compactions that free their rows. */
 bool shrink_pauses_purge(const struct shard *s);
+bool shrink_holds_writers(const struct shard *s); /* for the same reason */
 void shrink_turn(struct shard *s);
 uint64_t shrink_due_us(const struct shard *s);
 

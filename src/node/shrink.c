@@ -9,8 +9,8 @@
  * Only on a nearly full disk may their output reach into disk-reserve, and not while something else
  * fills it quickly. Where it would take the log's last room, all compactions are held.
  *
- * A tombstone is as large as the key of its row, and of a set that is all. So the purge waits for a
- * flush, and then for compactions, before it takes the room that they need.
+ * A tombstone is as large as the key of its row, and of a set that is all. So the purge and
+ * clients who delete wait for a flush, and then for compactions, before they take their room.
  *
  * Free space is short for a while during each compaction, and no flush need follow. So the flush
  * worker looks again and again, for as long as anything waits for room. */
@@ -142,6 +142,13 @@ bool shrink_pauses_purge(const struct shard *s)
     return s->shrink.purge_steps > 0 || (bytes >= purge_bytes(s) && is_tight(s, bytes));
 }
 
+/* Only deletions are taken by then, and they write tombstones as the purge does. After a flush
+ * that found no room nothing is gained by waiting, and FLUSHALL may still help. */
+bool shrink_holds_writers(const struct shard *s)
+{
+    return s->space_own == SPACE_LOW && s->flush_retry_us == 0 && shrink_pauses_purge(s);
+}
+
 /* Without room for any compaction the purge goes on: behind it nothing may be left to write. */
 static void count_purge_step(struct shard *s, enum shrink_step step)
 {
@@ -159,7 +166,7 @@ static void count_tombstones(struct shard *s, const struct flush *f)
     if (k->tight_bytes <= purge_bytes(s) / 2)
         return;
     k->tight_bytes = 0;
-    k->purge_steps = f->live_bytes == UINT64_MAX ? KV_LEVELS - 1 : 0;
+    k->purge_steps = KV_LEVELS - 1;
 }
 
 static void look_done(struct job *job)

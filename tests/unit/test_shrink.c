@@ -7,6 +7,7 @@
 #include "base/mailbox.h"
 #include "keyspace/cache.h"
 #include "kv/kv_backend.h"
+#include "node/shard_internal.h"
 #include "node/wire.h"
 #include "shard_world.h"
 
@@ -103,8 +104,8 @@ static void be_nearly_full(struct sw_world *w, uint64_t free_bytes)
     sw_settle(w);
 }
 
-/* The command, for each key of [from, to); then a flush, and time for what follows from it. */
-static void change(struct sw_world *w, const char *command, int from, int to)
+/* The command, for each key of [from, to). */
+static void write_each(struct sw_world *w, const char *command, int from, int to)
 {
     for (int i = from; i < to; i++) {
         char text[64];
@@ -112,6 +113,12 @@ static void change(struct sw_world *w, const char *command, int from, int to)
         sw_write(w, NULL, text);
     }
     sw_settle(w);
+}
+
+/* Then a flush, and time for what follows from it. */
+static void change(struct sw_world *w, const char *command, int from, int to)
+{
+    write_each(w, command, from, to);
     assert_false(shard_flush(w->shard));
     sw_settle(w);
     assert_true(shard_flush(w->shard));
@@ -216,6 +223,30 @@ static void a_flush_that_makes_room_does_not_wait_for_held_compactions(void **st
     pass_seconds(&w, 2);
     assert_int_equal(w.durable, w.applied);
     sw_clear(&w);
+}
+
+static void writers_wait_while_compactions_can_take_their_tombstones(void **state)
+{
+    (void)state;
+    enum { SMALL_RESERVE = 256 << 10 };
+    for (int has_room = 0; has_room <= 1; has_room++) {
+        struct sw_world w;
+        begin(&w);
+        change(&w, "INCR", 0, KEYS);
+        w.shard->o.disk_reserve = SMALL_RESERVE;
+        be_nearly_full(&w, 240 << 10); /* for a compaction of half the keys, and little more */
+        change(&w, "DEL", 0, 10);
+        assert_true(shard_has_room(w.shard));
+        compactions = 0;
+        write_each(&w, "DEL", 10, KEYS / 2);
+        assert_int_equal(shard_room(w.shard), ROOM_LATER);
+        if (!has_room)
+            kv_mem_disk_set_space(w.disk, SMALL_RESERVE / 4);
+        pass_seconds(&w, 10);
+        assert_int_equal(compactions == LEVELS, has_room);
+        assert_true(shard_has_room(w.shard));
+        sw_clear(&w);
+    }
 }
 
 static void a_full_disk_is_compacted_to_the_last_level_within_the_reserve(void **state)
@@ -418,6 +449,7 @@ int main(void)
         cmocka_unit_test(held_compactions_go_on_without_another_flush),
         cmocka_unit_test(files_do_not_pile_up_while_compactions_are_held),
         cmocka_unit_test(a_flush_that_makes_room_does_not_wait_for_held_compactions),
+        cmocka_unit_test(writers_wait_while_compactions_can_take_their_tombstones),
         cmocka_unit_test(a_full_disk_is_compacted_to_the_last_level_within_the_reserve),
         cmocka_unit_test(what_was_deleted_on_a_full_disk_goes_though_some_room_is_back),
         cmocka_unit_test(compactions_that_waited_for_graves_go_on_after_them),
