@@ -10,7 +10,7 @@
 #define LIST_NODES 16
 #define STREAM_NODES 32
 #define UNPACKED_MAX (64 << 20) /* of a name, a library or a listpack that is read */
-#define COUNTED_HEAD_MAX 17 /* bytes of a head and its count */
+#define COUNTED_HEAD_MAX 17     /* bytes of a head and its count */
 
 /* A stream's tail: facts, groups of { name, facts, pending, consumers of { name, times, ids } }. */
 static const struct form FORMS[] = {

@@ -43,8 +43,8 @@ static bool cache_takes_more(const struct shard *s)
 
 bool shard_has_room(const struct shard *s)
 {
-    return !is_crowded(&s->pool, WRITE_BYTES_MAX) && !has_enough_probes(s) &&
-           cache_takes_more(s) && !shrink_holds_writers(s);
+    return !is_crowded(&s->pool, WRITE_BYTES_MAX) && !has_enough_probes(s) && cache_takes_more(s) &&
+           !shrink_holds_writers(s);
 }
 
 bool shard_has_read_room(const struct shard *s)

@@ -31,11 +31,11 @@
 #define DELETED_BYTES_MIN ((uint64_t)64 << 20) /* less is not worth a compaction */
 #define TOMBSTONES_MIN UINT64_C(1000)          /* nor are fewer */
 #define FILLING_BYTES ((uint64_t)8 << 20)      /* lost from one look to the next */
-#define HELD_FLUSHES 4   /* so many double the wait for the next: some 55 files in a day, */
+#define HELD_FLUSHES 4    /* so many double the wait for the next: some 55 files in a day, */
 #define HELD_DOUBLINGS 24 /* and 90 in a year */
-#define HELD_SHARE 16    /* of disk-reserve: so much log and rows are flushed all the same */
-#define PURGE_SHARE 8    /* of disk-reserve: rows of one flush, where the purge lacks room */
-#define FILES_TIMES 4 /* the data's size: more than its rows take, though some hold it twice */
+#define HELD_SHARE 16     /* of disk-reserve: so much log and rows are flushed all the same */
+#define PURGE_SHARE 8     /* of disk-reserve: rows of one flush, where the purge lacks room */
+#define FILES_TIMES 4     /* the data's size: more than its rows take, though some hold it twice */
 
 /* --- in the worker ---------------------------------------------------------------------------- */
 
@@ -285,7 +285,7 @@ void shrink_turn(struct shard *s)
 uint64_t shrink_due_us(const struct shard *s)
 {
     const struct shrink *k = &s->shrink;
-    const bool waits = k->steps_left > 0 || k->purge_steps > 0 || !k->is_released ||
-                       s->space_own != SPACE_PLENTY;
+    const bool waits =
+        k->steps_left > 0 || k->purge_steps > 0 || !k->is_released || s->space_own != SPACE_PLENTY;
     return waits && !k->is_looking && s->install.step == INSTALL_NONE ? k->look_us : NEVER;
 }
