@@ -180,8 +180,8 @@ void conn_socket_place(struct conn *c)
     }
 }
 
-/* A link passes a part of them in a turn, a socket megabytes. Replies slow down who asks for them,
- * but nothing slows publishers: a client that reads at once would reach its output limit. */
+/* A link passes a part of the output in a turn, a socket megabytes. Replies slow down who asks for
+ * them, but nothing slows publishers: a client that reads at once would reach its output limit. */
 void conn_socket_pushed(struct conn *c)
 {
     if (c->out.size + c->parked_bytes <= LINK_BYTES)
