@@ -230,8 +230,7 @@ static bool is_wanted(const struct shard *s, const struct cache_stats *stats)
         return true;
     if (s->flush_wanted || cache_is_pressed(s->cache) || s->log_bytes >= s->o.flush_log_bytes)
         return true;
-    if (stats->dirty_bytes >= stats->size_bytes / DIRTY_SHARE ||
-        (s->shrink.purge_steps == 0 && shrink_holds_writers(s)))
+    if (stats->dirty_bytes >= stats->size_bytes / DIRTY_SHARE || shrink_wants_flush(s))
         return true;
     if (s->apply_us - s->cut_apply_us > s->o.flush_interval_ms * 1000 / REPLAY_SHARE)
         return true;

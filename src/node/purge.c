@@ -89,13 +89,8 @@ void purge_turn(struct shard *s)
     const bool gives_way = served(s) != p->served && graveyard_walks_database(s->keyspace);
     const uint32_t rows = gives_way ? MAX(p->rows, ROWS_MIN) : ROWS_MAX;
     s->purging = graveyard_count(s->keyspace) > 0;
-    if (!s->purging)
+    if (!s->purging || shrink_pauses_purge(s))
         return;
-    if (shrink_pauses_purge(s)) {
-        if (s->flush.cut == NULL && s->shrink.purge_steps == 0)
-            shard_want_flush(s);
-        return;
-    }
     if (cache_range_room(s->cache) == 0)
         cache_sweep(s->cache, owed);
     const uint64_t began_us = s->o.clock.boot_us(s->o.clock.context);

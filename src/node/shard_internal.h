@@ -580,6 +580,7 @@ uint64_t shrink_flush_delay(const struct shard *s, uint64_t live_bytes);
 /* Whether further tombstones would take the room of the compactions that free their rows. */
 bool shrink_pauses_purge(const struct shard *s);
 bool shrink_holds_writers(const struct shard *s); /* for the same reason */
+bool shrink_wants_flush(const struct shard *s);   /* one of them waits, and not for compactions */
 void shrink_turn(struct shard *s);
 uint64_t shrink_due_us(const struct shard *s);
 

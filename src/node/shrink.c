@@ -149,6 +149,13 @@ bool shrink_holds_writers(const struct shard *s)
     return s->space_own == SPACE_LOW && s->flush_retry_us == 0 && shrink_pauses_purge(s);
 }
 
+bool shrink_wants_flush(const struct shard *s)
+{
+    if (s->shrink.purge_steps > 0)
+        return false;
+    return graveyard_count(s->keyspace) > 0 ? shrink_pauses_purge(s) : shrink_holds_writers(s);
+}
+
 /* Without room for any compaction the purge goes on: behind it nothing may be left to write. */
 static void count_purge_step(struct shard *s, enum shrink_step step)
 {
