@@ -200,6 +200,25 @@ def links_of_replication_are_neither_idle_nor_normal_clients() -> None:
         assert link in node.call("CLIENT", "LIST").split()
 
 
+def a_slow_reader_of_a_file_is_not_idle() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        node.call("SET", "more than sockets hold", os.urandom(32 << 20))
+        node.call("CONFIG", "SET", "timeout", 1)
+        reader = Client(node.address)
+        reader.call("CLIENT", "SETNAME", "reader")
+        reader.send("SYNC")
+        while (first := reader.socket.recv(1)) == b"\n":
+            pass
+        assert first == b"$"
+        for _ in range(2):
+            idle = Client(node.address)
+            idle.call("CLIENT", "SETNAME", "idle")
+            wait_until(lambda: b"name=idle" not in node.call("CLIENT", "LIST"), "an idle client stays")
+        assert b"name=reader" in node.call("CLIENT", "LIST")
+
+
 TESTS = [everyday_changes_of_large_values_go_once_and_not_whole, any_write_on_large_values_reaches_stock_replicas,
          a_replica_whose_save_fails_asks_once_a_second, a_client_that_wants_no_replies_gets_its_file_and_leaves_nothing,
-         links_of_replication_are_neither_idle_nor_normal_clients]
+         links_of_replication_are_neither_idle_nor_normal_clients, a_slow_reader_of_a_file_is_not_idle]

@@ -174,11 +174,11 @@ def sealed(value: bytes) -> bytes:
 
 
 @contextlib.contextmanager
-def server_of(rdb: bytes, dumps: dict[bytes, bytes]) -> Iterator[tuple[str, int]]:
-    """It gives these bytes to a replica, and these keys to SCAN."""
+def server_of(rdb: bytes, dumps: dict[bytes, bytes], stream: bytes = b"") -> Iterator[tuple[str, int]]:
+    """It gives the file and the stream to a replica, and these keys to SCAN."""
     info = b"\ndb0:keys=1\nmaster_repl_offset:0\n"
     replies = {b"INFO": b"$%d\r\n%s\r\n" % (len(info), info), b"SELECT": b"+OK\r\n", b"PEXPIRETIME": b":-1\r\n",
-               b"PSYNC": b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"1" * 40, len(rdb), rdb),
+               b"PSYNC": b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"1" * 40, len(rdb), rdb + stream),
                b"SCAN": b"*2\r\n$1\r\n0\r\n" + encode(list(dumps))}
 
     def answer(connection: socket.socket) -> None:
@@ -297,9 +297,18 @@ def hashes_with_templates_come_as_plain_ones() -> None:
             wait_until(lambda: is_connected(node), "the cluster does not follow")
             node.call("REPLICAOF", "NO", "ONE")
             check(in_file)
-        path.write_bytes(b"".join(encode(["RESTORE", key, 0, value + b"\x0f\x00" + bytes(8), "REPLACE"]) for key, value in own.items()))
+        restores = b"".join(encode(["RESTORE", key, 0, value + b"\x0f\x00" + bytes(8), "REPLACE"]) for key, value in own.items())
+        path.write_bytes(restores)
         run_import(path, *to)
         check(dict.fromkeys(own, small))
+        with server_of(head + keys + end, {}, restores) as address, subprocess.Popen(
+                [IMPORT, "redis://%s:%d" % address, *to[:2], "--follow"], stdout=subprocess.DEVNULL) as process:
+            try:
+                wait_until(lambda: node.call("EXISTS", "d") == 1, "the stream is not followed")
+            finally:
+                process.terminate()
+        assert process.returncode == 0
+        check({**in_file, **dict.fromkeys(own, small)})
         for wrong, says in ((b"\x20\x01d\x06" + values, "a template that is not there"), (b"\xf2\x05\x00", "the same id"),
                             (b"\x1e\x01d" + listpack(5, 42), "fewer values"), (b"\x1e\x01d" + listpack(b"x"), "be unpacked"),
                             (b"\x1f\x01d\x02", "an unknown form"), (b"\xf2\x06" + length(2 ** 32 - 1) + names, "byte ")):
