@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Installs what AvowDB is built and tested with: packages of the distribution, nothing else (on arm64 also its source of Lua).
 # Does nothing, quietly, when all are there.
-# Usage: deps/install.sh [--test | --lint | --redis | --ship | --debian | --dashboard | --browser]
+# Usage: deps/install.sh [--test | --lint | --redis | --ship | --deb | --debian | --dashboard | --browser]
 #   --test       what the tests of the server need, too
 #   --lint       only the linters of utils/lint/run
 #   --redis      a redis-server to compare with and to copy from
 #   --ship       what packages and containers are made and tested with, too
+#   --deb        what the Debian package is made and tested with, too
 #   --debian     only what makes another Debian to test in
 #   --dashboard  only what the dashboard is built with
 #   --browser    that, and the browser that it is tested in
@@ -14,7 +15,8 @@ set -euo pipefail
 build="gcc make autoconf automake pkg-config libevent-dev libhiredis-dev libjson-c-dev librocksdb-dev
        liblz4-dev libmpfr-dev libssl-dev libcmocka-dev libjemalloc-dev liblua5.1-0-dev openssl redis-tools"
 test_only="python3 python3-redis iproute2 tcl tcl-tls dpkg-dev mandoc bsdextrautils haproxy"
-ship_only="debhelper debootstrap systemd iproute2 python3 podman podman-compose
+deb_only="build-essential debhelper debootstrap systemd iproute2 python3"
+ship_only="$deb_only podman podman-compose
            netavark iptables aardvark-dns runc buildah prometheus python3-kubernetes python3-yaml apt-utils"
 node=""
 command -v node >/dev/null && command -v npm >/dev/null || # from elsewhere, perhaps, which excludes the package
@@ -24,6 +26,7 @@ case ${1:-} in
 "") wanted=$build ;;
 --test) wanted="$build $test_only $node" ;;
 --ship) wanted="$build $test_only $ship_only" ;;
+--deb) wanted="$build $deb_only" ;;
 --lint) wanted="git clang-format clang-tidy shellcheck flake8 mypy $node" ;;
 --redis) wanted=redis-server ;;
 --debian) wanted=debootstrap ;;

@@ -15,7 +15,7 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(TOP, "tests", "cluster"))
 from avow import Client, ReplyError  # noqa: E402, F401 -- for the tests
 
-SUITE, MIRROR = "bookworm", os.environ.get("AVOW_MIRROR", "http://deb.debian.org/debian")
+SUITE = "bookworm"
 QUIET_APT = {"DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C"}
 
 
@@ -44,12 +44,12 @@ def base():
     """The directory of a minimal Debian 12; nobody writes into it."""
     path = os.environ.get("AVOW_SHIP_BASE") or os.path.abspath("ship/base")
     if not os.path.exists(os.path.join(path, "etc/debian_version")):
-        os.makedirs(os.path.dirname(path), exist_ok=True)
         print("debootstrap: %s, once, into %s" % (SUITE, path), flush=True)
-        part = path + ".part"
-        shutil.rmtree(part, ignore_errors=True)
-        run("debootstrap", "--variant=minbase", SUITE, part, MIRROR, timeout=900)
-        os.rename(part, path)
+        made = subprocess.run([os.path.join(TOP, "utils", "debian-folder"), "make", SUITE, path], stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", timeout=900)
+        if made.returncode != 0:  # 77: no mirror can be reached
+            print(made.stdout[-4000:])
+            sys.exit(made.returncode)
     return path
 
 
@@ -103,7 +103,7 @@ def field(text, name):
 
 def main(tests):
     """Runs them in order; exit status for make."""
-    failed = 0
+    passed = failed = 0
     for test in tests:
         if len(sys.argv) > 1 and not any(word in test.__name__ for word in sys.argv[1:]):
             continue
@@ -111,9 +111,11 @@ def main(tests):
         try:
             test()
             print("ok   %s (%.1f s)" % (test.__name__, time.monotonic() - began), flush=True)
+            passed += 1
         except Exception:  # noqa: BLE001 -- told, and counted
             import traceback
             traceback.print_exc()
             print("FAIL %s" % test.__name__, flush=True)
             failed += 1
+    print("%d passed, %d failed" % (passed, failed))
     sys.exit(1 if failed else 0)
