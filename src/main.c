@@ -20,9 +20,10 @@
 #endif
 
 static const char help[] =
-    "usage: avow-server [FILE] [--DIRECTIVE VALUE ...]\n"
+    "usage: avow-server [FILE | -] [--DIRECTIVE VALUE ...]\n"
     "\n"
     "  FILE               settings in redis.conf's syntax; a directive on the command line wins\n"
+    "  -                  the same from standard input\n"
     "  --port N           for clients (6379); peers: --peer-port N (port + 10000)\n"
     "  --dir D            data of this node, and of no other\n"
     "  --cluster-init     an empty directory becomes a new cluster of one node\n"
@@ -147,6 +148,12 @@ static int run(struct server *s)
             tell_ready(ready);
         server_run(s);
         result = s->is_outdated;
+        if (s->wants_restart && s->config.is_from_stream) {
+            log_error("server", "cannot start anew: start it again", "%s",
+                      "reason=\"its settings came from a pipe or standard input\"");
+            s->wants_restart = false;
+            result = 1;
+        }
     } else {
         log_error("server", "cannot start", "%s", e.text);
         has_started = false;

@@ -136,6 +136,7 @@ struct config {
     struct config_rename *renames;
     size_t rename_count;
     uint32_t include_depth, include_count;
+    bool is_from_stream; /* in part: a second start of the process would not find that again */
     struct buf notes;    /* what is set and has no effect here: a line each */
     struct buf mistakes; /* all that is wrong in the files: a line each */
 };
@@ -186,7 +187,7 @@ enum status config_directive(struct config *c, const struct bytes *words, size_t
                              const char *where, struct error *e) MUST_CHECK;
 enum status config_read_file(struct config *c, const char *path, struct error *e) MUST_CHECK;
 
-/* argv behind the program's name: an optional file, then --directive value ... */
+/* argv behind the program's name: an optional file ("-": standard input), then --directive value ... */
 enum status config_read_arguments(struct config *c, int argc, char **argv,
                                   struct error *e) MUST_CHECK;
 

@@ -20,6 +20,7 @@
 #include "server/config_users.h"
 
 #define FILE_MAX ((size_t)16 << 20) /* bytes of a configuration file, or of one with users */
+#define STANDARD_INPUT "/dev/stdin"
 #define INCLUDE_DEPTH_MAX 16
 #define INCLUDES_MAX 1000
 #define MISTAKES_MAX 100 /* told at once */
@@ -432,7 +433,8 @@ struct bytes config_content(const struct buf *file)
 
 enum status config_slurp(const char *path, struct buf *to, struct error *e)
 {
-    FILE *f = fopen(path, "re");
+    /* A socket, or a pipe of another user, cannot be opened by that name. */
+    FILE *f = strcmp(path, STANDARD_INPUT) == 0 ? stdin : fopen(path, "re");
     if (f == NULL)
         return fail(e, STATUS_IO, "cannot open %s: %s", path, strerror(errno));
     size_t got;
@@ -441,7 +443,8 @@ enum status config_slurp(const char *path, struct buf *to, struct error *e)
         buf_commit(to, got);
     } while (got > 0 && to->size <= FILE_MAX);
     const bool is_bad = ferror(f) != 0;
-    fclose(f);
+    if (f != stdin)
+        fclose(f);
     if (is_bad)
         return fail(e, STATUS_IO, "cannot read %s: %s", path, strerror(errno));
     if (to->size > FILE_MAX)
@@ -499,10 +502,19 @@ static enum status read_text(struct config *c, const char *path, struct bytes re
     return outcome;
 }
 
+/* Regular files apart, only /dev/null is known to say the same a second time. */
+static bool is_stream(const char *path)
+{
+    struct stat about;
+    return strcmp(path, STANDARD_INPUT) == 0 ||
+           (strcmp(path, "/dev/null") != 0 && stat(path, &about) == 0 && !S_ISREG(about.st_mode));
+}
+
 static enum status read_lines(struct config *c, const char *path, const struct line_reader *reader,
                               struct error *e)
 {
     struct buf content = {0};
+    c->is_from_stream = c->is_from_stream || is_stream(path);
     enum status status = config_slurp(path, &content, e);
     if (status == STATUS_OK)
         status = read_text(c, path, config_content(&content), reader, e);
@@ -525,8 +537,9 @@ enum status config_read_text(struct config *c, const char *path, struct bytes te
 enum status config_read_file(struct config *c, const char *path, struct error *e)
 {
     const enum status status = read_file(c, path, e);
+    struct stat about;
     free(c->file);
-    c->file = realpath(path, NULL);
+    c->file = stat(path, &about) == 0 && S_ISREG(about.st_mode) ? realpath(path, NULL) : NULL;
     return status;
 }
 
@@ -581,20 +594,27 @@ static enum status read_option(struct config *c, char **argv, size_t argc, struc
     return status;
 }
 
+static bool is_option(const char *argument)
+{
+    return strncmp(argument, "--", 2) == 0;
+}
+
 enum status config_read_arguments(struct config *c, int argc, char **argv, struct error *e)
 {
     int i = 0;
-    if (argc > 0 && strncmp(argv[0], "--", 2) != 0) {
-        if (config_read_file(c, argv[0], e) != STATUS_OK)
+    if (argc > 0 && !is_option(argv[0])) {
+        const bool is_input = strcmp(argv[0], "-") == 0;
+        if ((is_input ? read_file(c, STANDARD_INPUT, e) : config_read_file(c, argv[0], e)) !=
+            STATUS_OK)
             return e == NULL ? STATUS_INVALID : e->status;
         i = 1;
     }
     while (i < argc) {
         const int first = i++;
-        if (strncmp(argv[first], "--", 2) != 0)
+        if (!is_option(argv[first]))
             return fail(e, STATUS_INVALID,
                         "'%s': a directive on the command line begins with --", argv[first]);
-        while (i < argc && strncmp(argv[i], "--", 2) != 0)
+        while (i < argc && !is_option(argv[i]))
             i++;
         if (read_option(c, argv + first, (size_t)(i - first), e) != STATUS_OK)
             return e == NULL ? STATUS_INVALID : e->status;

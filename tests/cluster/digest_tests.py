@@ -91,6 +91,28 @@ def with_auto_heal_a_node_whose_state_differs_comes_back_as_a_new_one():
         cluster.check_logs()
 
 
+def a_node_does_not_start_anew_without_its_settings():
+    with Cluster(3, options=("--digest-every", "8", "--auto-heal", "yes")) as cluster:
+        cluster.form()
+        good, _, bad = cluster.nodes
+        for shell in ('exec "$0" <(echo maxclients 77) "$@"', 'exec "$0" - "$@" <<<"maxclients 77"'):
+            bad.kill()
+            bad.wrapper = ["bash", "-c", shell]
+            bad.start()
+            cluster.wait_writable()
+            assert bad.call("CONFIG", "GET", "maxclients") == [b"maxclients", b"77"]
+            assert bad.info("server")["config_file"] == ""
+            old = bad.info("raft")["raft_node_id"]
+            damage(cluster, bad)
+            count_up(good, 40)
+            wait_for("its end", lambda: not bad.running())
+            assert bad.process.returncode == 1 and "its settings came from a pipe" in bad.log_tail()
+            bad.start()
+            wait_for("its return", lambda: bad.info("raft").get("raft_node_id", "0") not in (old, "0"))
+            wait_for("health", lambda: b"Nothing is wrong" in cluster.leader().call("RAFT", "DOCTOR"))
+        cluster.check_equal()
+
+
 def writes_that_only_a_quarantined_voter_holds_outlive_the_leader():
     """With AVOW_OLD_SERVER the node that takes over is that build."""
     with Cluster(3, options=("--digest-every", "8")) as cluster:
@@ -195,5 +217,6 @@ def the_doctor_says_what_is_wrong():
 TESTS = [the_doctor_says_what_is_wrong,
          a_node_whose_state_differs_is_quarantined_until_it_is_replaced,
          with_auto_heal_a_node_whose_state_differs_comes_back_as_a_new_one,
+         a_node_does_not_start_anew_without_its_settings,
          writes_that_only_a_quarantined_voter_holds_outlive_the_leader,
          an_older_copy_of_a_directory_is_found_out]

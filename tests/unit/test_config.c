@@ -184,6 +184,17 @@ static void the_command_line_wins_over_the_file(void **state)
     unlink(path);
 }
 
+static void a_device_is_no_file_to_rewrite(void **state)
+{
+    (void)state;
+    struct config c;
+    struct error e = {0};
+    assert_int_equal(read_all(&c, &e, 1, (const char *[]){"/dev/null"}), STATUS_OK);
+    assert_null(c.file);
+    assert_false(c.is_from_stream);
+    config_clear(&c);
+}
+
 static void the_command_line_is_taken_in_the_forms_of_redis(void **state)
 {
     (void)state;
@@ -943,6 +954,7 @@ int main(void)
         cmocka_unit_test(bad_values_are_refused_in_redis_words),
         cmocka_unit_test(values_are_kept_in_canonical_form),
         cmocka_unit_test(the_command_line_wins_over_the_file),
+        cmocka_unit_test(a_device_is_no_file_to_rewrite),
         cmocka_unit_test(the_command_line_is_taken_in_the_forms_of_redis),
         cmocka_unit_test(what_is_no_text_is_refused_by_its_line),
         cmocka_unit_test(a_file_of_an_editor_for_windows_is_read),
