@@ -187,7 +187,7 @@ enum status config_directive(struct config *c, const struct bytes *words, size_t
                              const char *where, struct error *e) MUST_CHECK;
 enum status config_read_file(struct config *c, const char *path, struct error *e) MUST_CHECK;
 
-/* argv behind the program's name: an optional file ("-": standard input), then --directive value ... */
+/* argv behind the program's name: maybe a file ("-": standard input), then --directive value ... */
 enum status config_read_arguments(struct config *c, int argc, char **argv,
                                   struct error *e) MUST_CHECK;
 
