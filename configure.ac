@@ -38,6 +38,11 @@ AVOW_CFLAGS="$AVOW_CFLAGS -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototype
 # These are never just a newer compiler's opinion.
 AVOW_CFLAGS="$AVOW_CFLAGS -Werror=implicit-function-declaration -Werror=incompatible-pointer-types"
 AVOW_CFLAGS="$AVOW_CFLAGS -Werror=int-conversion -Werror=return-type"
+# Arrays of bytes are filled from string literals, without the NUL: GCC 15 warns of that.
+avow_cflags=$CFLAGS
+CFLAGS="$CFLAGS -Wunterminated-string-initialization -Werror"
+AC_COMPILE_IFELSE([AC_LANG_SOURCE([[int x;]])], [AVOW_CFLAGS="$AVOW_CFLAGS -Wno-unterminated-string-initialization"])
+CFLAGS=$avow_cflags
 AS_IF([test "x$enable_werror" = xyes], [AVOW_CFLAGS="$AVOW_CFLAGS -Werror"])
 AVOW_LDFLAGS="-rdynamic"
 AS_IF([test "x$enable_sanitizers" != xno && test "x$enable_sanitizers" != x],
@@ -79,11 +84,14 @@ PKG_CHECK_MODULES([JSON], [json-c >= 0.16], [], [AC_MSG_ERROR([json-c $missing])
 PKG_CHECK_MODULES([MPFR], [mpfr >= 4.0], [LIBS="$MPFR_LIBS $LIBS"], # src/base/real.c, so in all
   [AC_MSG_ERROR([MPFR $missing])])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5], [], [AC_MSG_ERROR([cmocka $missing])])
+# What cmocka 2 wants in the place of assert_in_range() is not in cmocka 1.
+CMOCKA_CFLAGS="$CMOCKA_CFLAGS -DCMOCKA_DISABLE_DEPRECATION_WARNINGS"
 # Lua is linked statically: its own file of the distribution's, so that all nodes run the same.
 PKG_CHECK_MODULES([LUA], [lua5.1 >= 5.1.5 lua5.1 < 5.2], [], [AC_MSG_ERROR([Lua 5.1 $missing])])
-# pow, sprintf (of a distribution that fortifies it, or not): script_lua_table.c; luaS_newlstr:
-# script_lua.c; luaH_*: script_lua_keys.c
+# pow, strtoul, sprintf (of a distribution that fortifies it, or not): script_lua_table.c;
+# luaS_newlstr: script_lua.c; luaH_*: script_lua_keys.c
 LUA_LIBS="-Wl,--wrap=pow -Wl,--wrap=__sprintf_chk -Wl,--wrap=sprintf -Wl,--wrap=luaS_newlstr"
+LUA_LIBS="$LUA_LIBS -Wl,--wrap=__isoc23_strtoul"
 LUA_LIBS="$LUA_LIBS -Wl,--wrap=luaH_get,--wrap=luaH_set,--wrap=luaH_setnum,--wrap=luaH_next -l:liblua5.1.a -ldl"
 # Other processors must apply the log as x86-64 does: src/machine/script_lua_core.c
 AC_CHECK_DECL([__x86_64__], [],

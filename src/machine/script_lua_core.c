@@ -32,12 +32,6 @@ static double root(double x)
     return real_result(sqrt(x), x, x);
 }
 
-/* A signalling NaN stays one. */
-static double rounded(double (*function)(double x), double x)
-{
-    return isnan(x) ? x : function(x);
-}
-
 #undef luai_numadd
 #undef luai_numsub
 #undef luai_nummul
@@ -56,8 +50,6 @@ static double rounded(double (*function)(double x), double x)
 #include <lvm.c>
 
 #define sqrt(x) root(x)
-#define floor(x) rounded(floor, x)
-#define ceil(x) rounded(ceil, x)
 /* Of two bad arguments the error names the second. */
 #define ldexp(x, exponent)                                                                         \
     ({                                                                                             \

@@ -168,6 +168,15 @@ int __wrap___sprintf_chk(char *to, int flag, size_t size, const char *format, ..
     return written;
 }
 
+/* tonumber(text, 2) knows no prefix 0b. Lua compiled as C23 calls a strtoul that does. */
+unsigned long __wrap___isoc23_strtoul(const char *text, char **end, int base);
+unsigned long strtoul_of_c99(const char *text, char **end, int base) __asm__("strtoul");
+
+unsigned long __wrap___isoc23_strtoul(const char *text, char **end, int base)
+{
+    return strtoul_of_c99(text, end, base);
+}
+
 uint64_t lua_take_unseen_price(bool prices_numbers)
 {
     const uint64_t price = pow_calls * REAL_PRICE +
@@ -210,11 +219,26 @@ static int math_pow(lua_State *L)
     return 1;
 }
 
-/* fmod is exact in libm, as are floor, ceil, sqrt, modf, frexp and ldexp. */
+/* fmod is exact in libm, as are floor, ceil, sqrt, modf, frexp and ldexp. But its releases differ
+ * in which of two NaNs fmod returns, and in whether floor and ceil make a signalling one quiet. */
 static int math_fmod(lua_State *L)
 {
     const lua_Number y = luaL_checknumber(L, 2), x = luaL_checknumber(L, 1); /* in this order */
-    lua_pushnumber(L, real_result(fmod(x, y), x, y));
+    lua_pushnumber(L, isnan(x) ? x + x : real_result(fmod(x, y), x, y));
+    return 1;
+}
+
+static int math_floor(lua_State *L)
+{
+    const lua_Number x = luaL_checknumber(L, 1);
+    lua_pushnumber(L, isnan(x) ? x : floor(x));
+    return 1;
+}
+
+static int math_ceil(lua_State *L)
+{
+    const lua_Number x = luaL_checknumber(L, 1);
+    lua_pushnumber(L, isnan(x) ? x : ceil(x));
     return 1;
 }
 
@@ -266,7 +290,8 @@ static int math_randomseed(lua_State *L)
 
 static const luaL_Reg math_functions[] = {
     {"fmod", math_fmod}, {"mod", math_fmod}, {"random", math_random},
-    {"randomseed", math_randomseed}, {"atan2", math_atan2}, {"pow", math_pow}, {NULL, NULL},
+    {"randomseed", math_randomseed}, {"atan2", math_atan2}, {"pow", math_pow},
+    {"floor", math_floor}, {"ceil", math_ceil}, {NULL, NULL},
 };
 
 void lua_open_math(lua_State *L)

@@ -833,6 +833,8 @@ static void results_are_those_of_x86_64(void **state)
         {"math.log(-1), math.sin(nan), (-1)^0.5, math.random(-inf, inf)", "-nan -nan -nan -nan"},
         {"quiet(math.floor(signalling)), quiet(math.ceil(signalling)), quiet(signalling + 1)",
          "false false true"},
+        {"math.fmod(signalling, -nan), math.fmod(-nan, signalling)", "nan -nan"},
+        {"tonumber('0b11', 2) or 0, tonumber('11', 2), tonumber('0b11', 16)", "0 3 2833"},
         {"math.ldexp(1, big), string.char(inf):byte(), table.concat({[0] = 'a'}, '', 0, big)",
          "1 0 a"},
         {"why(math.fmod), why(math.ldexp), why(bit.rol), why(bit.ror)", "#2 #2 #2 #2"},
