@@ -223,7 +223,7 @@ static uint64_t random_run(uint64_t seed, size_t name_size, int score_limit, siz
     for (int i = 0; i < 240; i++) {
         keyspace_split_long_rows(m->w.k, i >= 160); /* as after an upgrade */
         if (i % 120 == 119) {
-            for (int from = 0; m->count > 0; from++)
+            while (m->count > 0)
                 cut(m);
         } else if (i % 30 == 29) {
             cut(m);

@@ -60,7 +60,7 @@ static void write_and_expect(struct sw_world *w, const char *text, const char *r
 }
 
 /* Until the node has seen the stop; what it proposes then is not in the log yet. */
-static void stop(struct sw_world *w, struct sw_request *left_out)
+static void stop_node(struct sw_world *w, struct sw_request *left_out)
 {
     sw_write(w, NULL, FILLING);
     sw_write(w, left_out, "INCR n");
@@ -93,7 +93,7 @@ static void what_came_before_the_stop_is_not_proposed_again(void **state)
     struct sw_world *w = *state;
     for (int i = 0; i < 3; i++)
         sw_write(w, NULL, "INCR n");
-    stop(w, NULL);
+    stop_node(w, NULL);
     write_and_expect(w, "INCR n", ":5\r\n");
 }
 
@@ -133,7 +133,7 @@ static void a_lost_resume_is_made_anew(void **state)
 {
     struct sw_world *w = *state;
     struct sw_request lost = {0};
-    stop(w, &lost);
+    stop_node(w, &lost);
     sw_depose(w, w->commit);
     w->now_us += 10000000; /* twice quorum-wait-ms */
     sw_turn(w);
@@ -146,7 +146,7 @@ static void a_lost_resume_is_made_anew(void **state)
 static void a_new_life_is_not_stopped(void **state)
 {
     struct sw_world *w = *state;
-    stop(w, NULL);
+    stop_node(w, NULL);
     sw_depose(w, w->commit);
     sw_crash(w, KV_MEM_KILL);
     sw_lead(w);
@@ -157,7 +157,7 @@ static void a_new_life_is_not_stopped(void **state)
 static void batches_grow_again(void **state)
 {
     struct sw_world *w = *state;
-    stop(w, NULL);
+    stop_node(w, NULL);
     for (int round = 0; round < 2; round++) {
         const uint64_t before = status_of(w).batches;
         for (int i = 0; i < 2000; i++)
