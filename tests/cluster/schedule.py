@@ -65,6 +65,8 @@ def run_all(scenarios, jobs, seed):
             if not running:
                 return results
             pid, status = os.wait()
+            if pid not in running:  # an orphan: the first process of a container gets them
+                continue
             name, slot, output = running.pop(pid)
             free.append(slot)
             results.append(report(name, output, status, seed))
