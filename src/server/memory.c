@@ -62,8 +62,34 @@ static void use_large_pages(void)
     extent_hooks_t *const hooks = &large_page_hooks;
     mallctl(name, NULL, NULL, (void *)&hooks, sizeof(hooks)); /* or they stay as they are */
 }
+
+/* Blocks of 8 MiB and more have an arena of their own, made with the first. jemalloc 5.3.0 gives
+ * them back when they are freed. Later releases leave that to the background thread, and a node
+ * with large requests or replies then takes twice the memory that its limits allow for. */
+void server_return_large_blocks(void)
+{
+    size_t threshold = 0, size = sizeof(threshold);
+    if (mallctl("opt.oversize_threshold", &threshold, &size, NULL, 0) != 0 || threshold == 0)
+        return;
+    void *block = mallocx(threshold, 0);
+    if (block == NULL)
+        return;
+    unsigned arena;
+    size = sizeof(arena);
+    if (mallctl("arenas.lookup", &arena, &size, &block, sizeof(block)) == 0) {
+        char name[64];
+        ssize_t at_once = 0;
+        snprintf(name, sizeof(name), "arena.%u.dirty_decay_ms", arena);
+        mallctl(name, NULL, NULL, &at_once, sizeof(at_once));
+    }
+    dallocx(block, 0);
+}
 #else
 static void use_large_pages(void)
+{
+}
+
+void server_return_large_blocks(void)
 {
 }
 #endif

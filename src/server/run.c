@@ -247,6 +247,7 @@ static void end_in_order(struct server *s)
 void server_run(struct server *s)
 {
     server_choose_pages(s->config.disable_thp);
+    server_return_large_blocks();
     handle_signals(s);
     announce(s);
     node_start(s->node);

@@ -256,6 +256,7 @@ uint64_t server_memory_needed(struct server *s);
 /* Large pages for what the calling thread, which has the rows, allocates from now on; or small ones
  * for the whole process, whatever the system does by itself (Redis's disable-thp). */
 void server_choose_pages(bool are_small);
+void server_return_large_blocks(void); /* to the system as soon as they are freed, from now on */
 void server_malloc_stats(struct buf *text); /* the allocator's own report */
 void server_purge_memory(void); /* the allocator gives back to the system what it does not use */
 void server_memory_after(enum worker worker); /* one of its jobs: the same, where it is worth it */
