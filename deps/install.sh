@@ -14,7 +14,7 @@ set -euo pipefail
 
 build="gcc make autoconf automake pkg-config libevent-dev libhiredis-dev libjson-c-dev librocksdb-dev
        liblz4-dev libmpfr-dev libssl-dev libcmocka-dev libjemalloc-dev liblua5.1-0-dev openssl redis-tools"
-test_only="python3 python3-redis iproute2 tcl tcl-tls dpkg-dev mandoc bsdextrautils haproxy"
+test_only="python3 python3-redis iproute2 tcl tcl-tls dpkg-dev mandoc bsdextrautils haproxy curl"
 deb_only="build-essential debhelper debootstrap systemd iproute2 python3"
 ship_only="$deb_only podman podman-compose
            netavark iptables aardvark-dns runc buildah prometheus python3-kubernetes python3-yaml apt-utils"

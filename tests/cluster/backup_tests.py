@@ -101,7 +101,7 @@ class Restored:
 
 def flip(path):
     with open(path, "r+b") as f:
-        whole = f.read()
+        whole = f.read() or b"\0"  # a checkpoint of RocksDB 9 may have an empty file
         f.seek(len(whole) // 2)
         f.write(bytes([whole[len(whole) // 2] ^ 0x10]))
 

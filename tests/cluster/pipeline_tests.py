@@ -74,7 +74,8 @@ def random_pipelines_are_answered_as_by_redis(count: int = 150) -> None:
         for number in range(seed, seed + count):
             chance, origin = random.Random(number), number % len(ours)
             pipeline = draw_pipeline(chance)
-            expected = replies(redis.address, pipeline, chance)
+            expected = [reply.replace(b"NOPERM User me", b"NOPERM this user")  # as 7.0 says it
+                        for reply in replies(redis.address, pipeline, chance)]
             got = replies(cluster.nodes[origin].address, pipeline, chance)
             assert got == expected, f"seed {number}: {[pair for pair in zip(got, expected) if pair[0] != pair[1]][:3]}"
             for place, (our, their) in enumerate(zip(ours, theirs)):
