@@ -107,6 +107,25 @@ static void forget_gone(struct consensus *c)
     }
 }
 
+/* It may come back as another build. */
+static void link_down(struct peer *p, enum peer_channel channel)
+{
+    p->up[channel] = false;
+    if (channel == CHANNEL_CONTROL)
+        p->build = (struct peer_build){0};
+}
+
+/* The transport ends the connections to the former address without an event, and has none for an
+ * address at which nothing answers. */
+static void dial_at(struct consensus *c, struct peer *p, const struct peer_address *address)
+{
+    relay_peer(c, p, false);
+    link_down(p, CHANNEL_CONTROL);
+    link_down(p, CHANNEL_DATA);
+    p->address = *address;
+    c->o.transport.peer(c->o.transport.context, p->node, address);
+}
+
 void peers_connect(struct consensus *c)
 {
     for (uint32_t i = 0; i < c->config.incoming.count; i++)
@@ -125,10 +144,8 @@ void peers_connect(struct consensus *c)
         if (known->node == c->identity.node_id || !is_wanted(c, known->node))
             continue;
         struct peer *p = peer_need(c, known->node);
-        if (p == NULL || address_equal(&p->address, &known->address))
-            continue;
-        p->address = known->address;
-        c->o.transport.peer(c->o.transport.context, known->node, &known->address);
+        if (p != NULL && !address_equal(&p->address, &known->address))
+            dial_at(c, p, &known->address);
     }
 }
 
@@ -612,14 +629,6 @@ void consensus_peer_build(struct consensus *c, uint64_t node, const struct peer_
     struct peer *p = node == 0 ? NULL : peer_find(c, node);
     if (p != NULL)
         p->build = *build;
-}
-
-/* It may come back as another build. */
-static void link_down(struct peer *p, enum peer_channel channel)
-{
-    p->up[channel] = false;
-    if (channel == CHANNEL_CONTROL)
-        p->build = (struct peer_build){0};
 }
 
 void consensus_peer_event(struct consensus *c, uint64_t node, enum peer_channel channel,

@@ -100,20 +100,31 @@ def nodes_reach_each_other_at_announced_peer_ports() -> None:
             assert known == {"address=" + other.peer_address for other in cluster.nodes if other is not node}
 
 
+def check_wrong_announcement(cluster: Cluster, port: int) -> None:
+    first, new = cluster.nodes
+    first.start()
+    cluster.wait_writable(nodes=[first])
+    new.start("--announce-peer-port", str(port))
+    try:
+        raise AssertionError(first.call("RAFT", "ADD", new.peer_address))
+    except ReplyError as e:
+        assert "node 2 announces 127.0.0.1:%d, and is not reached there" % port in str(e), e
+    assert first.call("ROLE")[2] == []
+    new.kill()
+    new.start()
+    cluster.add(new)
+    cluster.wait_writable()
+
+
 def a_new_node_that_announces_the_address_of_another_is_named() -> None:
     with Cluster(2, namespaces=False) as cluster:
-        first, new = cluster.nodes
-        first.start()
-        cluster.wait_writable(nodes=[first])
-        new.start("--announce-peer-port", str(first.port + 10000))
-        try:
-            raise AssertionError(first.call("RAFT", "ADD", new.peer_address))
-        except ReplyError as e:
-            assert "node 2 announces %s, and is not reached there" % first.peer_address in str(e), e
-        new.kill()
-        new.start()
-        cluster.add(new)
-        cluster.wait_writable()
+        check_wrong_announcement(cluster, cluster.nodes[0].port + 10000)
+
+
+def a_new_node_that_announces_a_silent_address_is_named() -> None:
+    """Nobody refuses a connection, as behind a firewall or with a name that is not known."""
+    with Cluster(2, namespaces=False) as cluster, socket.create_server(("127.0.0.1", 0)) as silent:
+        check_wrong_announcement(cluster, silent.getsockname()[1])
 
 
 def a_source_is_followed_with_a_replicas_rights_alone() -> None:
@@ -223,6 +234,7 @@ TESTS = [
     a_lease_spares_rounds_and_ends_before_another_node_leads,
     nodes_reach_each_other_at_announced_peer_ports,
     a_new_node_that_announces_the_address_of_another_is_named,
+    a_new_node_that_announces_a_silent_address_is_named,
     a_source_is_followed_with_a_replicas_rights_alone,
     a_share_of_maxmemory_bounds_clients_but_not_replication,
     nodes_use_encrypted_keys_a_second_certificate_and_a_folder_of_authorities,
