@@ -47,22 +47,27 @@ static void conn_refuse(struct peer_conn *c, const char *why)
 
 /* --- the listener's side ---------------------------------------------------------------------- */
 
-/* Lives of nodes only go forward (§3.9 step 1). */
-static bool incarnation_is_fresh(struct peers *p, uint64_t node, uint64_t incarnation)
+static struct incarnation *incarnation_of(struct peers *p, uint64_t node)
 {
-    for (size_t i = 0; i < p->incarnation_count; i++) {
-        struct incarnation *known = &p->incarnations[i];
-        if (known->node != node)
-            continue;
-        if (incarnation < known->incarnation)
-            return false;
-        known->incarnation = incarnation;
-        return true;
+    for (size_t i = 0; i < p->incarnation_count; i++)
+        if (p->incarnations[i].node == node)
+            return &p->incarnations[i];
+    return NULL;
+}
+
+/* Lives of nodes only go forward (§3.9 step 1). */
+static bool incarnation_is_fresh(struct peers *p, const struct hello *h)
+{
+    struct incarnation *known = incarnation_of(p, h->from);
+    if (known != NULL && h->incarnation < known->incarnation)
+        return false;
+    if (known == NULL) {
+        if (p->incarnation_count == INCARNATIONS_MAX) /* the one that came first is gone for long */
+            memmove(p->incarnations, p->incarnations + 1,
+                    --p->incarnation_count * sizeof(*p->incarnations));
+        known = &p->incarnations[p->incarnation_count++];
     }
-    if (p->incarnation_count == INCARNATIONS_MAX) /* the one that came first is gone for long */
-        memmove(p->incarnations, p->incarnations + 1,
-                --p->incarnation_count * sizeof(*p->incarnations));
-    p->incarnations[p->incarnation_count++] = (struct incarnation){node, incarnation};
+    *known = (struct incarnation){h->from, h->incarnation, h->announce};
     return true;
 }
 
@@ -213,7 +218,7 @@ static bool admit(struct peer_conn *c)
 {
     if (c->peers->identity.node_id == 0)
         return true;
-    if (!incarnation_is_fresh(c->peers, c->hello.from, c->hello.incarnation))
+    if (!incarnation_is_fresh(c->peers, &c->hello))
         return false;
     links_dial_now(c->peers, c->hello.from);
     tell_address(c, c->hello.from, &c->hello.announce, peer_socket_their_host);
@@ -331,6 +336,15 @@ static void take_challenge(struct peer_conn *c, const struct peer_reply *r)
     conn_say(c, "AVOW.PROOF", bytes_of(mac, sizeof(mac)));
 }
 
+/* A hint does not replace what the node itself announces. Its next hello would undo that, and each
+ * change dials anew, with a hello that does the same at the other end: for ever. */
+static bool has_moved(const struct link *l)
+{
+    const struct incarnation *known = incarnation_of(l->peers, l->to);
+    return !address_equal(&l->dialed, &l->address) &&
+           (known == NULL || !address_equal(&known->announce, &l->address));
+}
+
 static void take_welcome(struct peer_conn *c, const struct peer_reply *r)
 {
     struct peers *p = c->peers;
@@ -351,7 +365,7 @@ static void take_welcome(struct peer_conn *c, const struct peer_reply *r)
     log_info("peer", "connected", "node=%" PRIu64 " channel=%s tls=%s", l->to,
              l->channel == CHANNEL_CONTROL ? "control" : "data",
              c->stream.tls != NULL ? "yes" : "no");
-    const bool by_hint = !address_equal(&l->dialed, &l->address);
+    const bool by_hint = has_moved(l);
     const struct peer_address found = l->dialed;
     tell_address(c, p->identity.node_id, &p->announce, peer_socket_own_host);
     if (p->consensus != NULL && l->channel == CHANNEL_CONTROL)

@@ -77,6 +77,7 @@ struct link {
 
 struct incarnation {
     uint64_t node, incarnation;
+    struct peer_address announce; /* of its last hello */
 };
 
 struct peers {

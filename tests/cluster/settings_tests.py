@@ -10,6 +10,7 @@ import socketserver
 import ssl
 import tempfile
 import threading
+import time
 from collections.abc import Iterator
 
 from avow import Client, Cluster, Node, ReplyError, free_ports, make_certificates, run
@@ -127,6 +128,22 @@ def a_new_node_that_announces_a_silent_address_is_named() -> None:
         check_wrong_announcement(cluster, silent.getsockname()[1])
 
 
+def nodes_that_only_hints_lead_to_stay_connected() -> None:
+    """What each announces is not reached by the others: a name while its server is down, an address for clients outside."""
+    with Cluster(namespaces=False) as cluster:
+        cluster.form()
+        for node in cluster.nodes:
+            node.kill()
+        hints = " ".join(node.peer_address for node in cluster.nodes)
+        for node, closed in zip(cluster.nodes, free_ports(3)):
+            node.start("--announce-peer-port", str(closed), "--peer", hints)
+        cluster.wait_writable()
+        time.sleep(2)  # of dozens of changes, if they go to and fro
+        for node in cluster.nodes:
+            assert node.log_tail(100000).count("a peer has a new address") <= 12, node.log_tail()
+        cluster.check_equal()
+
+
 def a_source_is_followed_with_a_replicas_rights_alone() -> None:
     with Source(sources()[0], "--repl-diskless-sync-delay", "0") as source, Cluster(1, namespaces=False) as cluster:
         cluster.form()
@@ -235,6 +252,7 @@ TESTS = [
     nodes_reach_each_other_at_announced_peer_ports,
     a_new_node_that_announces_the_address_of_another_is_named,
     a_new_node_that_announces_a_silent_address_is_named,
+    nodes_that_only_hints_lead_to_stay_connected,
     a_source_is_followed_with_a_replicas_rights_alone,
     a_share_of_maxmemory_bounds_clients_but_not_replication,
     nodes_use_encrypted_keys_a_second_certificate_and_a_folder_of_authorities,
