@@ -154,10 +154,14 @@ bool member_is_empty(const struct consensus *c, raft_node node)
 /* A node that has acknowledged entries and is empty now has lost what it promised to keep: it must
  * come back as somebody new (§6.4), not under its old id. What it acknowledged to an earlier leader
  * we do not know: so an id is told only by the leader that gave it away, which heard of no entry
- * there; and not before no other leader could give it away as well. */
+ * there; and not before no other leader could give it away as well. Nor to an empty node where one
+ * has spoken under it: that would count its boots anew, and be taken for a former life. */
 static bool can_be_introduced(const struct consensus *c, raft_node node)
 {
     struct raft_peer_status progress;
+    const struct peer *p = peer_find((struct consensus *)c, node);
+    if (p != NULL && p->heard_us != 0 && p->heard_us <= p->empty_us)
+        return false;
     return node >= c->first_given && c->config_index <= c->commit_index &&
            find_progress(c, node, &progress) && progress.match_index == 0;
 }

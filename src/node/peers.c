@@ -653,12 +653,12 @@ void consensus_peer_event(struct consensus *c, uint64_t node, enum peer_channel 
             snapshot_send_up(c, node);
         if (node == c->leader && channel == CHANNEL_CONTROL)
             admin_leader_up(c);
-        if (channel == CHANNEL_CONTROL && is_leader(c) && node_set_has(&c->config.learners, node))
-            membership_introduce(c, node);
         break;
     case PEER_EMPTY:
         if (p->heard_us >= p->empty_us) /* else it was empty before: another connection */
             p->empty_us = c->now_us;
+        if (channel == CHANNEL_CONTROL && is_leader(c) && node_set_has(&c->config.learners, node))
+            membership_introduce(c, node);
         break;
     case PEER_BROKEN: /* a leader goes back to probing; our own leader's must be refused, too */
         link_down(p, channel);

@@ -211,6 +211,9 @@ static void an_emptied_learner_is_nobody_to_the_next_leader(void **state)
 
     net_crash(n, 2, KV_MEM_KILL);
     net_wipe(n, 2);
+    net_crash(n, 1, KV_MEM_KILL); /* it has never heard the learner then */
+    net_start(n, 1, false);
+    net_run(n, 2 * SECOND);
     assert_true(net_admin(n, 0, &(struct admin){.op = ADMIN_TRANSFER, .node = 2}, text));
     net_start(n, 2, false);
     net_run(n, 2 * SECOND);
@@ -221,6 +224,40 @@ static void an_emptied_learner_is_nobody_to_the_next_leader(void **state)
     struct consensus_status *status = net_status(n, 1);
     assert_int_equal(status->member_count, 3); /* 3 is gone */
     free(status);
+    assert_settles(n);
+    net_free(n);
+}
+
+static void acknowledge_nothing(struct net *n, int slot, const struct wire_frame *f)
+{
+    if (slot == 2 && f->type == WIRE_RAFT && f->raft.message.type == RAFT_MSG_APPEND_REPLY)
+        net_lose_frame(n);
+}
+
+/* As while its first snapshot comes. Under its old id it would count its boots anew, and the others
+ * would drop what it relays, as that of a former life. */
+static void a_learner_that_has_only_spoken_is_somebody_new_when_emptied(void **state)
+{
+    (void)state;
+    struct net *n = net_new(30);
+    net_form(n, 2);
+    net_start(n, 2, false);
+    net_set_hooks(n, acknowledge_nothing, NULL);
+    const struct admin add = {.op = ADMIN_ADD, .host = "net", .port = 7002};
+    char text[ADMIN_TEXT_MAX];
+    assert_false(net_admin(n, 0, &add, text));
+    assert_int_equal(net_view(n, 2).node, 3);
+
+    net_crash(n, 2, KV_MEM_KILL);
+    net_wipe(n, 2);
+    net_set_hooks(n, NULL, NULL);
+    net_run(n, SECOND);
+    net_start(n, 2, false);
+    net_run(n, 2 * SECOND);
+    assert_int_equal(net_view(n, 2).node, 0);
+    if (!net_admin(n, 0, &add, text))
+        fail_msg("%s", text);
+    assert_int_equal(net_view(n, 2).node, 4);
     assert_settles(n);
     net_free(n);
 }
@@ -773,6 +810,7 @@ int main(void)
         cmocka_unit_test(a_leader_that_loses_office_before_it_is_removed_does_not_say_so),
         cmocka_unit_test(a_newcomer_finds_the_others_when_the_founder_is_gone),
         cmocka_unit_test(an_emptied_learner_is_nobody_to_the_next_leader),
+        cmocka_unit_test(a_learner_that_has_only_spoken_is_somebody_new_when_emptied),
         cmocka_unit_test(a_wiped_learner_comes_back_as_somebody_new_or_not_at_all),
         cmocka_unit_test(the_leader_removes_itself_and_another_takes_over),
         cmocka_unit_test(leadership_is_handed_over_on_request_and_when_stopping),
