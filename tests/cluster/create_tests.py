@@ -194,6 +194,38 @@ def a_founder_that_lost_its_disk_creates_no_second_cluster() -> None:
         assert status == 1 and "waits for a cluster" in said, said
 
 
+def a_member_that_lost_its_disk_is_not_said_to_be_added() -> None:
+    ports = free_ports(3)
+    hosts = ["127.0.0.1:%d" % port for port in ports]
+    with Installed(None) as installed:
+        installed.must("create", *hosts)
+        installed.kill(ports[2])
+        shutil.rmtree("%s/node-%d" % (installed.nodes, ports[2]))
+        for words in (["add", hosts[2]], ["create", *hosts]):
+            status, said = installed.run(*words)
+            assert status == 1 and "avow-cluster replace %s %s" % (hosts[2], hosts[2]) in said, said
+        installed.must("replace", hosts[2], hosts[2])
+        check_serves(hosts[2])
+
+
+def a_replacement_that_broke_off_is_finished_or_taken_out() -> None:
+    """It leaves a voter and a spare at one address; here a spare moves there."""
+    for action, left in (("replace", 3), ("remove", 2)):
+        ports = free_ports(4)
+        hosts = ["127.0.0.1:%d" % port for port in ports]
+        with Installed(None) as installed:
+            installed.must("create", *hosts[:3])
+            installed.must("join", hosts[3], "--secret-file", os.path.join(installed.nodes, "secret"))
+            client = Client(("127.0.0.1", ports[0]))
+            client.call("RAFT", "ADD", "127.0.0.1:%d" % (ports[3] + 10000), "LEARNER")
+            installed.kill(ports[2])
+            installed.kill(ports[3])
+            subprocess.Popen([SERVER, "%s/node-%d/avow.conf" % (installed.nodes, ports[3]), "--port", str(ports[2])])
+            wait_for("it is not found", lambda: client.call("INFO", "raft").count(b"address=127.0.0.1:%d," % (ports[2] + 10000)) == 2)
+            installed.must(action, *[hosts[2]] * (left - 1))
+            wait_for("members are left", lambda: b"raft_voters:%d\r\nraft_learners:0" % left in client.call("INFO", "raft"))
+
+
 def a_member_in_protected_mode_is_told_from_a_node_that_waits() -> None:
     """Both turn away clients of other machines."""
     with Cluster(2, options=["--protected-mode", "yes"]) as cluster, Installed(None) as installed:
@@ -377,6 +409,7 @@ TESTS = [a_wait_for_a_copy_ends_at_ctrl_c, root_follows_links_of_the_service_wit
          a_member_in_protected_mode_is_told_from_a_node_that_waits,
          a_secret_goes_to_new_nodes_and_stays_with_members,
          a_founder_that_lost_its_disk_creates_no_second_cluster,
+         a_member_that_lost_its_disk_is_not_said_to_be_added, a_replacement_that_broke_off_is_finished_or_taken_out,
          a_cluster_is_made_by_one_command, a_cluster_is_made_by_an_ordinary_user,
          any_member_is_asked_about_the_others,
          a_node_that_does_not_vote_is_no_follower_in_its_own_status, a_node_in_a_relative_directory_starts_from_anywhere,
