@@ -355,8 +355,10 @@ speaker_beside() {
 
 peer_of() { echo "127.0.0.1:$(($(port_of "$1") + 10000))"; }
 
-id_of() { # the number that the cluster knows node I by, as another node says; empty: none
-    ask "$2" INFO raft | sed -n "s/^raft_peer_\([0-9]*\):address=$(peer_of "$1"),.*/\1/p"
+# The number that the cluster knows node I by, as another node says; empty: none. During a replacement
+# it has two: this is the old one.
+id_of() {
+    ask "$2" INFO raft | sed -n "s/^raft_peer_\([0-9]*\):address=$(peer_of "$1"),.*/\1/p" | sed -n 1p
 }
 
 is_voter() { # as node $2 knows it
@@ -499,12 +501,10 @@ remove_node() {
     for ((i = 0; i < 40; i++)); do
         [ -n "$id" ] || break
         answer=$(ask "$speaker" RAFT REMOVE "$id")
-        [ "$answer" != OK ] || break
-        sleep 0.25
+        [ "$answer" = OK ] || sleep 0.25
         id=$(id_of "$which" "$speaker")
     done
-    [ "$answer" = OK ] || [ -z "$id" ] ||
-        die "node $which was not removed: ${answer:-no answer from node $speaker}"
+    [ -z "$id" ] || die "node $which was not removed: ${answer:-no answer from node $speaker}"
     put_aside "$which"
     removed="$removed$which "
     save_settings
@@ -528,6 +528,7 @@ replace_node() {
         [ "$(id_of "$which" "$speaker")" = "$id" ] || break # done, though nobody said so
         sleep 0.5
     done
+    [ "$i" -lt 40 ] || die "node $which was not replaced: ${answer:-no answer from node $speaker}"
     wait_write "$which"
     show_node "$which"
 }

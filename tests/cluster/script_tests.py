@@ -8,7 +8,7 @@ import socket
 import subprocess
 import tempfile
 
-from avow import Skipped, free_ports
+from avow import Client, Skipped, free_ports
 from snapshot_tests import wait_for
 
 TOP = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
@@ -169,6 +169,32 @@ def a_stranger_adds_removes_and_replaces_nodes():
         assert cli(s.port + 1, "GET", "kept") == "1"
 
 
+def a_replacement_outlasts_a_change_of_the_leader():
+    with Stranger(3) as s:
+        s.call("--base-port", str(s.port))
+        s.call("--stop")
+        for number in (1, 2):  # the new node waits for a slow snapshot
+            with open("%s/node-%d/avow.conf" % (s.dir, number), "a") as f:
+                f.write("log-keep 1mb\nsnapshot-rate 1mb\n")
+        s.call()
+        clients = [Client(("127.0.0.1", s.port + i)) for i in range(2)]
+        for i in range(60):
+            clients[0].call("SET", i, os.urandom(200000))
+        for client in clients:
+            client.call("SAVE")
+
+        def says(text):
+            return text in cli(s.port, "INFO", "raft")
+
+        with subprocess.Popen([SCRIPT, "--dir", s.dir, "--replace", "3"], stdout=subprocess.DEVNULL) as replacing:
+            wait_for("it is not added", lambda: says("raft_peer_4:"))
+            cli(s.port, "RAFT", "TRANSFER", "2" if says("raft_role:leader") else "1")
+            for client in clients:
+                client.call("CONFIG", "SET", "snapshot-rate", "1gb")
+        assert replacing.returncode == 0
+        wait_for("the old one keeps its seat", lambda: not says("raft_peer_3:") and says("raft_learners:0"), 10)
+
+
 def a_node_is_known_though_its_addition_was_killed():
     with Stranger(2) as s:
         s.call("--base-port", str(s.port), "--nodes", "1")
@@ -279,6 +305,6 @@ TESTS = [a_copy_of_a_cluster_does_not_run_on_the_original_s_data,
          a_first_node_that_lost_its_data_founds_no_second_cluster,
          a_stranger_starts_kills_stops_and_keeps_all_data, a_stranger_s_cluster_goes_over_to_tls,
          a_stranger_s_mistakes_are_explained,
-         a_stranger_adds_removes_and_replaces_nodes,
+         a_stranger_adds_removes_and_replaces_nodes, a_replacement_outlasts_a_change_of_the_leader,
          a_node_is_known_though_its_addition_was_killed,
          nodes_die_come_back_stand_still_and_go_on_by_their_pages]
