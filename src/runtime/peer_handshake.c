@@ -36,12 +36,17 @@ static bool conn_say(struct peer_conn *c, const char *name, struct bytes argumen
     return true;
 }
 
-static void conn_refuse(struct peer_conn *c, const char *why)
+static void conn_say_no(struct peer_conn *c, const char *why)
 {
     char line[256];
     const int size = snprintf(line, sizeof(line), "-ERR %.200s\r\n", why);
     const ssize_t written = stream_write(&c->stream, line, (size_t)size);
     (void)written; /* who is refused may as well not hear why */
+}
+
+static void conn_refuse(struct peer_conn *c, const char *why)
+{
+    conn_say_no(c, why);
     peer_conn_end(c, true, why);
 }
 
@@ -71,6 +76,20 @@ static bool incarnation_is_fresh(struct peers *p, const struct hello *h)
     return true;
 }
 
+/* Hints may name this node, too. */
+static bool is_own(const struct peers *p, const struct hello *h)
+{
+    for (size_t i = 0; i < p->link_count; i++) {
+        const struct peer_conn *dialed = p->links[i]->conn;
+        if (dialed != NULL && memcmp(dialed->hello.nonce, h->nonce, sizeof(h->nonce)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Said to a member that tries its hints, for as long as another is down: only it logs that. */
+static const char not_here[] = "this is another node than the one you look for";
+
 /* NULL: welcome, if it knows the secret. */
 static const char *objection(const struct peers *p, const struct hello *h)
 {
@@ -78,10 +97,10 @@ static const char *objection(const struct peers *p, const struct hello *h)
         return NULL; /* an empty node: whoever has the secret may introduce us */
     if (memcmp(h->cluster_id, p->identity.cluster_id, sizeof(h->cluster_id)) != 0)
         return "this node belongs to another cluster";
-    if (h->from == p->identity.node_id)
+    if (h->from == p->identity.node_id && !is_own(p, h))
         return "a second node with this node's id: was its directory copied?";
     if (h->to != p->identity.node_id)
-        return "this is another node than the one you look for";
+        return not_here;
     return NULL;
 }
 
@@ -113,6 +132,12 @@ static void take_hello(struct peer_conn *c, const struct peer_reply *r)
         return;
     }
     const char *why_not = objection(c->peers, &c->hello);
+    if (why_not == not_here) {
+        conn_say_no(c, why_not);
+        c->peers->stats.strangers++;
+        peer_conn_free(c);
+        return;
+    }
     if (why_not == NULL)
         why_not = peer_tls_objection(c, c->hello.build.speaks_tls);
     if (why_not != NULL) {
@@ -361,7 +386,7 @@ static void take_welcome(struct peer_conn *c, const struct peer_reply *r)
     conn_is_up(c);
     p->stats.connects++;
     l->backoff_ms = 0;
-    l->why[0] = '\0';
+    memset(l->logged, 0, sizeof(l->logged));
     log_info("peer", "connected", "node=%" PRIu64 " channel=%s tls=%s", l->to,
              l->channel == CHANNEL_CONTROL ? "control" : "data",
              c->stream.tls != NULL ? "yes" : "no");

@@ -18,6 +18,7 @@
 
 #define LINKS_MAX 64               /* two channels to each node of the consensus half's book */
 #define HINTS_MAX 16
+#define PLACES_MAX (HINTS_MAX + 2) /* where a node is looked for: peer_link.c */
 #define PEER_TLS_PER_SECOND 64     /* handshakes that are accepted */
 #define INCARNATIONS_MAX 64        /* nodes whose newest life is remembered */
 
@@ -72,7 +73,7 @@ struct link {
     bool dials_plain;  /* who is there answered TLS with none, a moment ago */
     bool meets_older;  /* who is there knows the first version of the handshake only */
     uint32_t backoff_ms;
-    char why[160]; /* what was logged last about its failing */
+    uint32_t logged[PLACES_MAX]; /* by place, the checksum of why it failed last; 0: it has not */
 };
 
 struct incarnation {

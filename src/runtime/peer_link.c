@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/crc32c.h"
 #include "base/log.h"
 #include "base/panic.h"
 #include "node/consensus.h"
@@ -177,8 +178,10 @@ void link_lost(struct link *l, bool was_up, bool refused, const char *why)
 {
     struct peers *p = l->peers;
     l->conn = NULL;
-    if (strncmp(l->why, why, sizeof(l->why) - 1) != 0) {
-        snprintf(l->why, sizeof(l->why), "%s", why);
+    const uint32_t place = l->attempts % place_count(p);
+    const uint32_t reason = crc32c(0, bytes_from_string(why));
+    if (l->logged[place] != reason) {
+        l->logged[place] = reason;
         log_warn("peer", was_up ? "connection lost" : "cannot connect",
                  "node=%" PRIu64 " address=%s:%u why=\"%s\"", l->to, l->dialed.host,
                  (unsigned)l->dialed.port, why);
@@ -194,7 +197,7 @@ void link_lost(struct link *l, bool was_up, bool refused, const char *why)
     }
     const struct timeval wait = peer_milliseconds(wait_ms);
     event_add(l->retry, &wait);
-    const bool by_hint = l->attempts % place_count(p) != 0; /* says nothing of the node */
+    const bool by_hint = place != 0; /* says nothing of the node */
     l->attempts = was_up ? 0 : l->attempts + 1;
     if (p->consensus == NULL || (!was_up && (!refused || by_hint)))
         return;

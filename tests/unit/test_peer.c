@@ -727,11 +727,40 @@ static void a_second_connection_of_a_node_replaces_the_first(void **state)
     end_close(&b);
 }
 
+static unsigned warnings, warnings_of_copies;
+
 static void sink(void *context, enum log_level level, const char *line)
 {
     (void)context;
-    (void)level;
-    (void)line;
+    warnings += level == LOG_WARN;
+    warnings_of_copies += strstr(line, "copied") != NULL;
+}
+
+/* All nodes have the same hints, which name them all. */
+static void the_search_for_a_dead_node_is_logged_once(void **state)
+{
+    (void)state;
+    struct end a, b, dead;
+    struct peers_options oa = options(1);
+    const struct peers_options ob = options(2), o_dead = options(3);
+    end_open(&a, &oa);
+    end_open(&b, &ob);
+    end_open(&dead, &o_dead);
+    const uint16_t dead_port = peers_port(dead.peers);
+    char hints[64];
+    oa.bind_port = peers_port(a.peers);
+    snprintf(hints, sizeof(hints), "127.0.0.1:%u 127.0.0.1:%u", oa.bind_port, peers_port(b.peers));
+    oa.hints = hints;
+    end_close(&a);
+    end_close(&dead);
+    end_open(&a, &oa);
+    warnings = warnings_of_copies = 0;
+    dial(&a, 3, "127.0.0.1", dead_port);
+    RUN_UNTIL(&a, &b, a.consensus.refused[0] >= 3 && a.consensus.refused[1] >= 3);
+    assert_int_equal(warnings_of_copies, 0);
+    assert_int_equal(warnings, 2 * 3); /* channels, places */
+    end_close(&a);
+    end_close(&b);
 }
 
 int main(void)
@@ -743,6 +772,7 @@ int main(void)
         cmocka_unit_test(a_dead_peer_is_noticed_at_once_and_found_again),
         cmocka_unit_test(who_comes_back_is_dialed_at_once),
         cmocka_unit_test(who_comes_back_is_dialed_before_any_hint),
+        cmocka_unit_test(the_search_for_a_dead_node_is_logged_once),
         cmocka_unit_test(strangers_are_refused),
         cmocka_unit_test(an_older_life_of_a_node_is_refused),
         cmocka_unit_test(an_empty_node_listens_to_whoever_has_the_secret),
