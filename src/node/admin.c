@@ -121,7 +121,7 @@ static void forward(struct consensus *c, struct change *change)
 void admin_leader_up(struct consensus *c)
 {
     for (size_t i = 0; i < c->changes_used; i++)
-        if (c->changes[i].step == CHANGE_FORWARDED)
+        if (c->changes[i].step == CHANGE_FORWARDED && c->changes[i].from == c->leader)
             forward(c, &c->changes[i]);
 }
 
@@ -354,8 +354,21 @@ static void see_who_leads(struct consensus *c, struct change *change)
         change_end(c, change, false, "the cluster has no leader");
 }
 
+/* A leader that removes itself hands over as it answers: its successor may be heard first. */
+static bool answer_may_come(const struct consensus *c, struct change *change)
+{
+    const raft_node leaving = change->op == ADMIN_REMOVE ? change->node : change->old;
+    if (change->step != CHANGE_FORWARDED || leaving != change->from)
+        return false;
+    if (change->doubt_us == 0)
+        change->doubt_us = c->now_us;
+    return c->now_us - change->doubt_us < election_us(c);
+}
+
 static void leadership_is_gone(struct consensus *c, struct change *change)
 {
+    if (answer_may_come(c, change))
+        return;
     if (change->op == ADMIN_TRANSFER) {
         see_who_leads(c, change);
         return;

@@ -62,7 +62,7 @@ struct change {
     raft_index reached;       /* CATCH_UP: what the learner had when it was looked at last */
     uint64_t since_us;        /* CATCH_UP: it has to speak after this; 0 = whenever it did */
     uint64_t astray_us;       /* CATCH_UP: since then its address seems wrong; 0 = it does not */
-    uint64_t doubt_us;        /* since when its voters seem too few; 0 = they do not */
+    uint64_t doubt_us;        /* since when its voters seem too few, or its leader gone; or 0 */
 };
 
 /* Whether op dials an empty node at an address. */

@@ -218,6 +218,21 @@ static void the_leader_replaces_itself(void **state)
     net_free(n);
 }
 
+/* The successor's call for votes may overtake the answer. */
+static void a_follower_learns_that_its_leader_was_removed_as_it_asked(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 40; seed++) {
+        struct net *n = net_new(seed);
+        net_form(n, 3);
+        net_start(n, 3, false);
+        net_set_faults(n, &(struct net_faults){.delay_us = 5000});
+        const enum admin_op op = seed % 4 < 2 ? ADMIN_REMOVE : ADMIN_REPLACE;
+        must(n, 1 + (int)(seed % 2), &(struct admin){.op = op, .node = 1, AT(3)});
+        net_free(n);
+    }
+}
+
 static void what_makes_no_sense_is_refused_and_changes_nothing(void **state)
 {
     (void)state;
@@ -936,6 +951,7 @@ int main(void)
         cmocka_unit_test(a_spare_replaces_a_voter_that_came_after_it),
         cmocka_unit_test(an_emptied_node_is_replaced_by_itself_under_a_new_id),
         cmocka_unit_test(the_leader_replaces_itself),
+        cmocka_unit_test(a_follower_learns_that_its_leader_was_removed_as_it_asked),
         cmocka_unit_test(what_makes_no_sense_is_refused_and_changes_nothing),
         cmocka_unit_test(a_removed_node_learns_it_and_goes_quiet),
         cmocka_unit_test(a_configuration_from_before_a_node_s_time_does_not_remove_it),
