@@ -384,6 +384,14 @@ static void leadership_is_gone(struct consensus *c, struct change *change)
 
 static void time_is_over(struct consensus *c, struct change *change)
 {
+    const struct change *before = membership_addition(c);
+    if (change->step == CHANGE_START && change_dials(change->op) && before != NULL) {
+        change_end(c, change, false,
+                   "node %" PRIu64 " at %.100s:%u is being added, and one is added at a time: wait "
+                   "for it, see RAFT DOCTOR on the leader; or RAFT REMOVE it",
+                   before->node, before->address.host, (unsigned)before->address.port);
+        return;
+    }
     switch (change->step) {
     case CHANGE_CONTACT:
         change_end(c, change, false, "cannot reach an empty node with this cluster's secret at "

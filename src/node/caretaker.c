@@ -17,6 +17,7 @@
 
 #define CARE_US 100000
 #define GUEST_SILENT_US (60 * SECOND_US)
+#define REPLACE_AGAIN_US (5 * SECOND_US) /* after a refusal: other members have their turn */
 
 /* --- a leader's ------------------------------------------------------------------------------- */
 
@@ -109,21 +110,25 @@ static bool is_emptied(const struct consensus *c, raft_node node)
         return false;
     if (node_set_has(&c->config.learners, node))
         return learner_is_emptied(c, node);
-    return member_is_empty(c, node) || learner_beside(c, node, address) != 0;
+    const raft_node successor = learner_beside(c, node, address);
+    return member_is_empty(c, node) || (successor != 0 && member_is_alive(c, successor));
 }
 
 /* A member whose directory was emptied is replaced by who answers in its place. */
 static void replace_emptied(struct consensus *c)
 {
     for (size_t i = 0; i < c->changes_used; i++)
-        if (change_dials(c->changes[i].op) && c->changes[i].step != CHANGE_FREE)
+        if (change_dials(c->changes[i].op) && c->changes[i].step == CHANGE_START)
             return;
     struct raft_set all;
     config_nodes(&c->config, &all);
     for (uint32_t i = 0; i < all.count; i++) {
         const raft_node node = all.node[i];
-        if (!is_emptied(c, node))
+        struct peer *p = peer_find(c, node);
+        if (p == NULL || c->now_us < p->replace_after_us || !is_emptied(c, node) ||
+            !membership_take_turn(c, &p->address))
             continue;
+        p->replace_after_us = c->now_us + REPLACE_AGAIN_US;
         struct change *change = change_new(c, ADMIN_REPLACE, node);
         if (change == NULL)
             return;

@@ -93,6 +93,10 @@ void change_end(struct consensus *c, struct change *change, bool ok, const char 
 void membership_start(struct consensus *c, struct change *change);
 void membership_go_on(struct consensus *c, struct change *change);
 bool membership_is_committed(const struct consensus *c, const struct change *change);
+/* The change that dials and is under way on this leader: one at a time. NULL: none. */
+struct change *membership_addition(struct consensus *c);
+/* Whether the node at address may be added now. Ends an addition whose node is not reached. */
+bool membership_take_turn(struct consensus *c, const struct peer_address *address);
 /* An empty node answers in its place. */
 bool member_is_empty(const struct consensus *c, raft_node node);
 /* It is empty, and nobody will ever tell it that it is node. */

@@ -101,6 +101,7 @@ struct peer {
     uint64_t empty_us;           /* when an empty node answered in its place; 0 = never */
     uint64_t lost_us;            /* when its connection broke last; 0 = never */
     uint64_t heals_until_us;     /* it may wipe itself: what it has acknowledged goes */
+    uint64_t replace_after_us;   /* auto-heal has tried to: not again before */
     uint64_t silent_again_us;    /* when the shard is told again that nothing comes from it */
     raft_index applied;          /* as it told at applied_us; a leader tells a majority's */
     uint64_t applied_us, late_since_us; /* the last: 0 = it is not late (pace.h) */

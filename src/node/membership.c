@@ -419,16 +419,40 @@ static void start_replace(struct consensus *c, struct change *change)
     }
 }
 
+struct change *membership_addition(struct consensus *c)
+{
+    for (size_t i = 0; i < CHANGES_MAX; i++)
+        if (change_dials(c->changes[i].op) && c->changes[i].step > CHANGE_START &&
+            c->changes[i].step < CHANGE_FORWARDED)
+            return &c->changes[i];
+    return NULL;
+}
+
+bool membership_take_turn(struct consensus *c, const struct peer_address *address)
+{
+    struct change *other = membership_addition(c);
+    if (other == NULL)
+        return true;
+    const struct peer *p = peer_find(c, other->node);
+    if (other->step != CHANGE_CATCH_UP || !node_set_has(&c->config.learners, other->node) ||
+        address_equal(&other->address, address) || p == NULL || p->up[CHANNEL_CONTROL] ||
+        c->now_us - MAX(p->heard_us, other->begun_us) <= CHANGE_CONTACT_US)
+        return false;
+    change_end(c, other, false,
+               "node %" PRIu64 " is a learner, but is not reached, and another node waits to be "
+               "added: start it and ask again, or RAFT REMOVE it",
+               other->node);
+    return true;
+}
+
 static void start_dialing(struct consensus *c, struct change *change)
 {
     if (change->address.host[0] == '\0' || change->address.port == 0) {
         change_end(c, change, false, "an address is host:port of the new node's peer channel");
         return;
     }
-    for (size_t i = 0; i < CHANGES_MAX; i++)
-        if (&c->changes[i] != change && change_dials(c->changes[i].op) &&
-            c->changes[i].step > CHANGE_START && c->changes[i].step < CHANGE_FORWARDED)
-            return; /* one at a time: it has CHANGE_START_US to get its turn */
+    if (!membership_take_turn(c, &change->address))
+        return; /* it has CHANGE_START_US to get it */
     if (change->op == ADMIN_REPLACE)
         start_replace(c, change);
     else

@@ -6,6 +6,7 @@
 #include "base/mailbox.h"
 #include "base/panic.h"
 #include "consensus_net.h"
+#include "machine/entry.h"
 #include "node/change.h"
 #include "node/consensus_internal.h"
 
@@ -231,6 +232,84 @@ static void a_follower_learns_that_its_leader_was_removed_as_it_asked(void **sta
         must(n, 1 + (int)(seed % 2), &(struct admin){.op = op, .node = 1, AT(3)});
         net_free(n);
     }
+}
+
+/* Node 4 is a learner that gets nowhere; the caller frees the request after the net. */
+static struct admin *begin_to_add(struct net *n)
+{
+    net_start(n, 3, false);
+    net_cut(n, 3, 0, true);
+    struct admin *add = xcalloc(1, sizeof(*add));
+    *add = (struct admin){.op = ADMIN_ADD, AT(3)};
+    const struct consensus_mail mail = {.kind = MAIL_ADMIN, .admin = add};
+    assert_true(mailbox_send(net_inbox(n, 0), &mail));
+    net_run(n, SECOND);
+    assert_true(member_of(n, 0, 4).learner);
+    return add;
+}
+
+static void a_new_node_that_has_died_keeps_no_other_out(void **state)
+{
+    (void)state;
+    struct net *n = net_new(70);
+    net_form(n, 3);
+    struct admin *add = begin_to_add(n);
+    net_start(n, 4, false);
+    const struct admin replace = {.op = ADMIN_REPLACE, .node = 3, AT(4)};
+    must_not(n, 1, &replace, "node 4 at net:7003 is being added");
+    net_crash(n, 3, KV_MEM_KILL);
+    must(n, 1, &replace);
+    assert_non_null(strstr(add->text, "node 4 is a learner, but is not reached"));
+    net_free(n);
+    free(add);
+}
+
+static void start_empty(struct net *n, int slot)
+{
+    net_crash(n, slot, KV_MEM_KILL);
+    net_wipe(n, slot);
+    net_run(n, SECOND);
+    net_start(n, slot, false);
+}
+
+/* Its machine was set up anew, with an older package. */
+static void a_node_that_cannot_heal_is_tried_seldom_and_lets_others_heal(void **state)
+{
+    (void)state;
+    struct net *n = net_new(71);
+    net_set_auto_heal(n);
+    net_form(n, 5);
+    net_set_level(n, 1, FEATURE_LEVEL_FIRST, FEATURE_LEVEL_FIRST);
+    start_empty(n, 1);
+    const uint64_t before = net_consensus(n, 0)->next_change;
+    net_run(n, 20 * SECOND);
+    assert_in_range(net_consensus(n, 0)->next_change - before, 2, 5);
+    start_empty(n, 2);
+    net_run(n, 3 * SECOND);
+    assert_true(member_of(n, 0, 6).voter);
+    net_free(n);
+}
+
+static void a_node_that_dies_while_it_heals_lets_others_heal(void **state)
+{
+    (void)state;
+    struct net *n = net_new(72);
+    net_set_auto_heal(n);
+    net_form(n, 5);
+    net_cut(n, 1, 0, true);
+    start_empty(n, 1);
+    net_run(n, 3 * SECOND);
+    assert_true(member_of(n, 0, 6).learner);
+    net_crash(n, 1, KV_MEM_KILL);
+    start_empty(n, 2);
+    net_run(n, 20 * SECOND);
+    assert_true(member_of(n, 0, 7).voter);
+    net_cut(n, 1, 0, false);
+    net_start(n, 1, false);
+    net_run(n, 10 * SECOND);
+    assert_true(member_of(n, 0, 6).voter);
+    assert_int_equal(member_of(n, 0, 2).node, 0);
+    net_free(n);
 }
 
 static void what_makes_no_sense_is_refused_and_changes_nothing(void **state)
@@ -952,6 +1031,9 @@ int main(void)
         cmocka_unit_test(an_emptied_node_is_replaced_by_itself_under_a_new_id),
         cmocka_unit_test(the_leader_replaces_itself),
         cmocka_unit_test(a_follower_learns_that_its_leader_was_removed_as_it_asked),
+        cmocka_unit_test(a_new_node_that_has_died_keeps_no_other_out),
+        cmocka_unit_test(a_node_that_cannot_heal_is_tried_seldom_and_lets_others_heal),
+        cmocka_unit_test(a_node_that_dies_while_it_heals_lets_others_heal),
         cmocka_unit_test(what_makes_no_sense_is_refused_and_changes_nothing),
         cmocka_unit_test(a_removed_node_learns_it_and_goes_quiet),
         cmocka_unit_test(a_configuration_from_before_a_node_s_time_does_not_remove_it),
