@@ -358,7 +358,10 @@ peer_of() { echo "127.0.0.1:$(($(port_of "$1") + 10000))"; }
 # The number that the cluster knows node I by, as another node says; empty: none. During a replacement
 # it has two: this is the old one.
 id_of() {
-    ask "$2" INFO raft | sed -n "s/^raft_peer_\([0-9]*\):address=$(peer_of "$1"),.*/\1/p" | sed -n 1p
+    local info
+    info=$(ask "$2" INFO raft)
+    [[ $info == *raft_node_id:* ]] || die "node $2 does not answer${info:+: $info}; see $again --status, and try again"
+    sed -n "s/^raft_peer_\([0-9]*\):address=$(peer_of "$1"),.*/\1/p" <<<"$info" | sed -n 1p
 }
 
 is_voter() { # as node $2 knows it
@@ -513,7 +516,7 @@ remove_node() {
 
 # Its data is put aside only when the cluster is known to have a majority without it.
 replace_node() {
-    local speaker id answer="" i
+    local speaker id id_now answer="" i
     speaker=$(speaker_beside "$which")
     id=$(id_of "$which" "$speaker")
     [ -n "$id" ] || die "node $which is not a member as node $speaker knows it; add one: $again --add"
@@ -525,7 +528,8 @@ replace_node() {
     for ((i = 0; i < 40; i++)); do
         answer=$(ask "$speaker" RAFT REPLACE "$id" "$(peer_of "$which")")
         [ "$answer" != OK ] || break
-        [ "$(id_of "$which" "$speaker")" = "$id" ] || break # done, though nobody said so
+        id_now=$(id_of "$which" "$speaker")
+        [ "$id_now" = "$id" ] || break # done, though nobody said so
         sleep 0.5
     done
     [ "$i" -lt 40 ] || die "node $which was not replaced: ${answer:-no answer from node $speaker}"

@@ -195,6 +195,23 @@ def a_replacement_outlasts_a_change_of_the_leader():
         wait_for("the old one keeps its seat", lambda: not says("raft_peer_3:") and says("raft_learners:0"), 10)
 
 
+def a_node_that_falls_silent_has_not_said_that_all_is_done():
+    """A redis-cli that gets no answer any more once it was to change the members."""
+    with Stranger(3) as s:
+        s.call("--base-port", str(s.port))
+        silent, program = os.path.join(s.top, "silent"), os.path.join(s.top, "redis-cli")
+        with open(program, "w") as f:
+            f.write('#!/bin/sh\ncase $* in *" RAFT RE"*) : >"$SILENT" ;; esac\n'
+                    'case $* in *" RAFT "* | *" INFO "*) [ ! -e "$SILENT" ] || exit 1 ;; esac\n'
+                    'exec %s "$@"\n' % shutil.which("redis-cli"))
+        os.chmod(program, 0o755)
+        env = {"PATH": s.top + ":" + os.environ["PATH"], "SILENT": silent}
+        s.call("--remove", "3", env=env, want=1, says=["node 1 does not answer"])
+        assert "raft_voters:3" in cli(s.port + 2, "INFO", "raft")
+        os.unlink(silent)
+        s.call("--replace", "3", env=env, want=1, says=["node 1 does not answer"])
+
+
 def a_node_is_known_though_its_addition_was_killed():
     with Stranger(2) as s:
         s.call("--base-port", str(s.port), "--nodes", "1")
@@ -306,5 +323,5 @@ TESTS = [a_copy_of_a_cluster_does_not_run_on_the_original_s_data,
          a_stranger_starts_kills_stops_and_keeps_all_data, a_stranger_s_cluster_goes_over_to_tls,
          a_stranger_s_mistakes_are_explained,
          a_stranger_adds_removes_and_replaces_nodes, a_replacement_outlasts_a_change_of_the_leader,
-         a_node_is_known_though_its_addition_was_killed,
+         a_node_that_falls_silent_has_not_said_that_all_is_done, a_node_is_known_though_its_addition_was_killed,
          nodes_die_come_back_stand_still_and_go_on_by_their_pages]
