@@ -141,6 +141,17 @@ static void check_leader(struct doctor *d)
                "the nodes, and at election-ticks", "No leader is known at the moment.");
 }
 
+static void say_emptied(struct doctor *d, const struct member *m)
+{
+    char what_to_do[HOST_MAX + 128];
+    snprintf(what_to_do, sizeof(what_to_do),
+             "see that its disk is mounted; if that is lost, and auto-heal is off: "
+             "RAFT REPLACE %llu %s:%u",
+             U(m->node), m->address.host, m->address.port);
+    say(d, what_to_do, "Node %llu (%s:%u, a voter) is down: an empty node answers in its place.",
+        U(m->node), m->address.host, m->address.port);
+}
+
 static void check_members(struct doctor *d)
 {
     if (d->status->removed) /* it hears of them no more */
@@ -157,6 +168,8 @@ static void check_members(struct doctor *d)
                    "node",
                 "Node %llu runs on an older copy of its directory, and is not listened to.",
                 U(m->node));
+        else if (m->voter && m->is_empty && (is_down(d, i) || !m->is_alive))
+            say_emptied(d, m);
         else if (is_down(d, i))
             say(d, "start it, or look at the network; if its disk is lost: RAFT REPLACE it by an "
                    "empty node",

@@ -214,7 +214,19 @@ def the_doctor_says_what_is_wrong():
         cluster.check_logs()
 
 
-TESTS = [the_doctor_says_what_is_wrong,
+def the_doctor_names_a_voter_that_lost_its_directory():
+    with Cluster(3, namespaces=False, steady_disk=True) as cluster:
+        cluster.form()
+        *others, emptied = cluster.nodes
+        emptied.kill()
+        emptied.wipe()
+        emptied.start()
+        cure = b"RAFT REPLACE 3 " + emptied.peer_address.encode()
+        for node in others:
+            wait_for("the cure", lambda: cure in node.call("RAFT", "DOCTOR"), 15)
+
+
+TESTS = [the_doctor_says_what_is_wrong, the_doctor_names_a_voter_that_lost_its_directory,
          a_node_whose_state_differs_is_quarantined_until_it_is_replaced,
          with_auto_heal_a_node_whose_state_differs_comes_back_as_a_new_one,
          a_node_does_not_start_anew_without_its_settings,
