@@ -204,8 +204,25 @@ def a_member_that_lost_its_disk_is_not_said_to_be_added() -> None:
         for words in (["add", hosts[2]], ["create", *hosts]):
             status, said = installed.run(*words)
             assert status == 1 and "avow-cluster replace %s %s" % (hosts[2], hosts[2]) in said, said
+        assert installed.must("status").splitlines()[2].endswith("has lost its data")
         installed.must("replace", hosts[2], hosts[2])
         check_serves(hosts[2])
+
+
+def the_status_is_told_without_a_majority() -> None:
+    ports = free_ports(2)
+    with Installed(None) as installed:
+        installed.must("create", *["127.0.0.1:%d" % port for port in ports])
+        client = Client(("127.0.0.1", ports[0]))
+        installed.kill(ports[1])
+        wait_for("it still has a leader", lambda: b"raft_leader:0" in client.call("INFO", "raft"))
+        status, said = installed.run("status")
+        assert status == 1 and re.search(r":%d +does not answer" % ports[1], said) and "no leader" in said, said
+
+        installed.kill(ports[0])  # with a password, nobody is let in then
+        conf = "%s/node-%d/avow.conf" % (installed.nodes, ports[0])
+        subprocess.Popen([SERVER, conf, "--requirepass", "word", "--quorum-wait-ms", "200"])
+        wait_for("the cause is not told", lambda: "CLUSTERDOWN" in installed.run("status", password="word")[1])
 
 
 def a_replacement_that_broke_off_is_finished_or_taken_out() -> None:
@@ -222,7 +239,10 @@ def a_replacement_that_broke_off_is_finished_or_taken_out() -> None:
             installed.kill(ports[3])
             subprocess.Popen([SERVER, "%s/node-%d/avow.conf" % (installed.nodes, ports[3]), "--port", str(ports[2])])
             wait_for("it is not found", lambda: client.call("INFO", "raft").count(b"address=127.0.0.1:%d," % (ports[2] + 10000)) == 2)
-            installed.must(action, *[hosts[2]] * (left - 1))
+            roles = [line.split(None, 3)[3] for line in installed.must("status").splitlines()]
+            assert roles[2:] == ["does not answer", "learner"], roles
+            asked = ["--node", hosts[2]]  # as on its own machine
+            installed.must(action, *[hosts[2]] * (left - 1), *asked)
             wait_for("members are left", lambda: b"raft_voters:%d\r\nraft_learners:0" % left in client.call("INFO", "raft"))
 
 
@@ -410,6 +430,7 @@ TESTS = [a_wait_for_a_copy_ends_at_ctrl_c, root_follows_links_of_the_service_wit
          a_secret_goes_to_new_nodes_and_stays_with_members,
          a_founder_that_lost_its_disk_creates_no_second_cluster,
          a_member_that_lost_its_disk_is_not_said_to_be_added, a_replacement_that_broke_off_is_finished_or_taken_out,
+         the_status_is_told_without_a_majority,
          a_cluster_is_made_by_one_command, a_cluster_is_made_by_an_ordinary_user,
          any_member_is_asked_about_the_others,
          a_node_that_does_not_vote_is_no_follower_in_its_own_status, a_node_in_a_relative_directory_starts_from_anywhere,
