@@ -522,6 +522,8 @@ replace_node() {
     [ -n "$id" ] || die "node $which is not a member as node $speaker knows it; add one: $again --add"
     [ "$(running_beside "$which")" -gt $(($(member_count) / 2)) ] ||
         die "without node $which no majority of the $(member_count) nodes runs: start or resume the others first"
+    [ $(($(member_count) + 10#0$(field "$speaker" raft_learners))) -lt 15 ] ||
+        die "a cluster has at most 15 nodes, and the old one counts until the new one votes: $again --remove $which, then --add"
     put_aside "$which"
     make_home "$which"
     launch "$which"

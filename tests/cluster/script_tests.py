@@ -212,6 +212,18 @@ def a_node_that_falls_silent_has_not_said_that_all_is_done():
         s.call("--replace", "3", env=env, want=1, says=["node 1 does not answer"])
 
 
+def no_data_is_put_aside_for_a_replacement_that_has_no_room():
+    """A redis-cli that makes 15 of 3 nodes."""
+    with Stranger(3) as s:
+        s.call("--base-port", str(s.port))
+        program = os.path.join(s.top, "redis-cli")
+        with open(program, "w") as f:
+            f.write('#!/bin/sh\n%s "$@" | sed s/raft_learners:0/raft_learners:12/\n' % shutil.which("redis-cli"))
+        os.chmod(program, 0o755)
+        s.call("--replace", "3", env={"PATH": s.top + ":" + os.environ["PATH"]}, want=1, says=["--remove 3"])
+        assert not os.path.exists(s.dir + "/node-3.removed")
+
+
 def a_node_is_known_though_its_addition_was_killed():
     with Stranger(2) as s:
         s.call("--base-port", str(s.port), "--nodes", "1")
@@ -324,4 +336,5 @@ TESTS = [a_copy_of_a_cluster_does_not_run_on_the_original_s_data,
          a_stranger_s_mistakes_are_explained,
          a_stranger_adds_removes_and_replaces_nodes, a_replacement_outlasts_a_change_of_the_leader,
          a_node_that_falls_silent_has_not_said_that_all_is_done, a_node_is_known_though_its_addition_was_killed,
+         no_data_is_put_aside_for_a_replacement_that_has_no_room,
          nodes_die_come_back_stand_still_and_go_on_by_their_pages]
