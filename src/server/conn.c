@@ -209,7 +209,7 @@ void conn_make_ready(struct conn *c)
 
 void conn_push(struct conn *c, struct bytes bytes)
 {
-    if (c->state == CONN_CLOSED)
+    if (c->state == CONN_CLOSED || !conn_admit_push(c, bytes.size))
         return;
     slots_add_push(c, bytes);
     conn_socket_pushed(c);

@@ -143,6 +143,7 @@ struct conn {
     uint64_t redirected_us;           /* when it was last told MOVED (shed.h) */
     bool delays_stop;                 /* the late reply of a write may be unsent */
     bool lost_reply;                  /* one was larger than conn_output_max() */
+    bool lost_push;                   /* one had no room: nothing more is sent, and it is closed */
 
     struct rdb_transfer *transfer; /* a file that follows out (rdb_transfer.h); NULL: none */
     struct feed *feed; /* it is a replica of Redis (feed.h); NULL: it is not */
@@ -208,6 +209,8 @@ void conns_resume(struct server *s);
 
 void conn_note_output(struct conn *c);  /* something was appended to out */
 size_t conn_output_max(const struct conn *c); /* bytes of replies that may be unsent */
+/* false: a push of this size is to be dropped; the connection is closed at the end of the turn. */
+bool conn_admit_push(struct conn *c, size_t size);
 void conn_check_output(struct conn *c); /* it may be closed for what it does not take */
 bool conn_delays_stop(const struct conn *c); /* the late reply of a write is still unsent */
 /* A reply was made: if it is the last that the client waits for, and no output is older, it is sent

@@ -16,12 +16,13 @@
 
 #define OUT_MEMORY_KEPT (16 * 1024) /* bytes that an idle connection keeps for output */
 #define EARLY_BYTES ((size_t)64 << 10)
+#define SOCKET_BYTES ((size_t)16 << 20) /* more than a socket takes at once */
 /* Unsent, to a client that is asked for a password: more would count against those who know it. */
 #define UNAUTHENTICATED_UNSENT_MAX CONN_READ_SIZE
 
 void conn_note_output(struct conn *c)
 {
-    if (c->has_output || (c->out.size == 0 && c->pushed == NULL))
+    if (c->has_output || (c->out.size == 0 && c->pushed == NULL && !c->lost_push))
         return;
     c->has_output = true;
     queue_push_back(&c->server->outgoing, &c->out_node);
@@ -41,6 +42,17 @@ size_t conn_output_max(const struct conn *c)
     return MIN(hard_bytes > 0 ? hard_bytes : OUTLET_BYTES_HARD, client_memory_max(c));
 }
 
+/* One turn may push any amount. Nobody is closed here: the caller walks through subscriptions. */
+bool conn_admit_push(struct conn *c, size_t size)
+{
+    const size_t unsent = c->out.size + c->parked_bytes + size;
+    if (unsent > SOCKET_BYTES && unsent - SOCKET_BYTES > conn_output_max(c)) {
+        c->lost_push = c->lost_reply = true;
+        conn_note_output(c);
+    }
+    return !c->lost_push;
+}
+
 void conn_check_output(struct conn *c)
 {
     struct server *s = c->server;
@@ -52,7 +64,8 @@ void conn_check_output(struct conn *c)
         c->soft_limit_since_us = s->now_us;
     const bool soft = c->soft_limit_since_us != 0 &&
                       (s->now_us - c->soft_limit_since_us) / 1000 > limit->soft_seconds * 1000;
-    const bool hard = limit->hard_bytes != 0 && (c->lost_reply || size >= limit->hard_bytes);
+    const bool hard =
+        c->lost_push || (limit->hard_bytes != 0 && (c->lost_reply || size >= limit->hard_bytes));
     const bool is_stranger = !c->was_authenticated && dispatch_needs_auth(c);
     if (!soft && !hard && !(is_stranger && size > UNAUTHENTICATED_UNSENT_MAX))
         return;

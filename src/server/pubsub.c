@@ -365,7 +365,7 @@ static uint64_t deliver_to(struct pubsub *p, const struct topic *t, const struct
     const struct queue_node *node = queue_first(&t->subscriptions);
     for (; node != NULL; node = queue_next(&t->subscriptions, node)) {
         struct conn *c = container_of(node, struct subscription, in_topic)->pair.conn;
-        if (reach != REACH_ALL && (c->stream.tls != NULL) != (reach == REACH_TLS))
+        if (c->lost_push || (reach != REACH_ALL && (c->stream.tls != NULL) != (reach == REACH_TLS)))
             continue;
         const int version = c->session.protocol == RESP3;
         struct buf *bytes = &p->message[version];

@@ -164,6 +164,39 @@ static void a_slow_subscriber_is_closed_by_its_own_limit(void **state)
     assert_int_equal(pubsub_deliver(w->server, &m), 0);
 }
 
+/* As of one script, or of many patterns that match. All within one turn. */
+static void flood(struct world *w, size_t count, size_t size)
+{
+    char *text = calloc(1, size);
+    const struct message m = {TOPIC_CHANNEL, BYTES("a"), bytes_of(text, size)};
+    send_text(w, "SUBSCRIBE a\r\n");
+    received(w);
+    for (size_t i = 0; i < count; i++)
+        pubsub_deliver(w->server, &m);
+    free(text);
+    assert_in_range(w->conn->out.size, 0, 20 << 20);
+    pubsub_deliver(w->server, &(struct message){TOPIC_CHANNEL, BYTES("a"), BYTES("behind a gap")});
+    conns_flush(w->server);
+    assert_string_equal(received(w), "<end>");
+}
+
+static void a_subscriber_s_limit_holds_within_a_turn(void **state)
+{
+    struct world *w = *state;
+    w->server->config.output_limits[CLIENT_PUBSUB] = (struct output_limit){.hard_bytes = 1 << 20};
+    flood(w, 64, 1 << 20);
+    assert_int_equal(w->server->stats.output_limit_closes, 1);
+}
+
+static void maxmemory_clients_holds_for_one_large_message(void **state)
+{
+    struct world *w = *state;
+    w->server->config.maxmemory_clients = 1 << 20;
+    conns_cron(w->server);
+    flood(w, 1, 24 << 20);
+    assert_int_equal(w->server->stats.evicted_clients, 1);
+}
+
 /* --- other nodes ------------------------------------------------------------------------------ */
 
 static void messages_and_counts_go_to_other_nodes(void **state)
@@ -582,6 +615,8 @@ int main(void)
         TEST(a_client_that_goes_away_subscribes_to_nothing),
         TEST(a_push_waits_for_the_end_of_its_clients_reply),
         TEST(a_slow_subscriber_is_closed_by_its_own_limit),
+        TEST(a_subscriber_s_limit_holds_within_a_turn),
+        TEST(maxmemory_clients_holds_for_one_large_message),
         TEST(messages_and_counts_go_to_other_nodes),
         TEST(news_wait_for_room_and_are_not_lost),
         TEST(a_quiet_node_sends_a_true_count_now_and_then),
