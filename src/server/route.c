@@ -321,7 +321,9 @@ static void host_begins(void *context, const struct exec *x)
     if (s->hot_keys.is_on)
         hot_keys_note(&s->hot_keys, x);
     tracking_begins(x);
-    events_begins(context, x);
+    const struct slot *slot = ((const struct conn *)x->client)->replying;
+    if (slot == NULL || slot->kind != SLOT_WATCH) /* its EXISTS is not the client's */
+        events_begins(context, x);
 }
 
 static void host_tracks(void *context, const struct exec *x, const struct bytes *key)

@@ -24,6 +24,8 @@ def a_read_that_runs_again_tells_its_misses_once() -> None:
             assert events(listener, client) == ["3 keymiss a", "3 set b"]
             client.call("EVAL", "redis.call('get', 'a') redis.call('get', 'b')", 0)
             assert events(listener, client) == ["0 keymiss a", "0 keymiss b"]
+        client.call("WATCH", "a")
+        assert events(listener, client) == [], "it reads nothing for its client"
         client.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
         client.call("SET", "k", "v", "PX", 1)
         wait_for("it does not expire", lambda: client.call("GET", "k") is None)
