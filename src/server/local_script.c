@@ -78,7 +78,6 @@ void server_end_script(struct server *s)
     if (s->busy.script == NULL)
         return;
     s->busy = (struct busy){0};
-    tracking_script_ended(s);
     conns_resume(s);
 }
 

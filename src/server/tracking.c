@@ -290,6 +290,8 @@ void tracking_begins(const struct exec *x)
 {
     const struct conn *c = x->client;
     const struct tracker *t = &c->tracker;
+    if (t->is_on && c->server->tracking.current_us == 0) /* the next cron may find it stale again */
+        c->server->tracking.current_us = c->server->now_us;
     if (!t->is_on || t->is_bcast || !(x->command->flags & CMD_READ) ||
         strcmp(x->command->group, "scripting") == 0)
         return;
@@ -392,8 +394,10 @@ void tracking_changed(struct server *s, const struct exec *x, const struct key_c
 
 static void tell_of_all_keys(struct conn *c)
 {
+    const struct conn *to =
+        c->tracker.redirect == 0 ? c : conn_by_id(c->server, c->tracker.redirect);
     struct buf null = {0};
-    resp_null(&null, c->session.protocol == RESP3 ? RESP3 : RESP2);
+    resp_null(&null, to != NULL && to->session.protocol == RESP3 ? RESP3 : RESP2);
     tell(c, buf_bytes(&null));
     buf_clear(&null);
 }
@@ -473,7 +477,7 @@ void tracking_turn(struct server *s)
         tell_prefix(container_of(node, struct prefix, in_due));
 }
 
-/* Once is enough: such a node answers no read. */
+/* Once is enough, until a client reads again. */
 void tracking_cron(struct server *s)
 {
     struct tracking *t = &s->tracking;
@@ -487,10 +491,4 @@ void tracking_cron(struct server *s)
         t->current_us = 0;
         tracking_flushed(s);
     }
-}
-
-void tracking_script_ended(struct server *s)
-{
-    if (s->tracking.current_us == 0)
-        s->tracking.current_us = s->now_us;
 }

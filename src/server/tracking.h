@@ -70,8 +70,6 @@ void tracking_flushed(struct server *s);
 void tracking_turn(struct server *s);
 /* A node that no longer learns of changes invalidates all keys. */
 void tracking_cron(struct server *s);
-/* A busy script has ended: reads may follow, and another such script, before the next cron. */
-void tracking_script_ended(struct server *s);
 
 /* The prefixes of c, borrowed, as an array that the caller frees. */
 struct bytes *tracking_prefixes(const struct conn *c, size_t *count);

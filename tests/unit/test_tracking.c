@@ -119,6 +119,17 @@ static void a_node_that_learns_of_no_changes_invalidates_all_once(void **state)
     }
 }
 
+static void a_read_between_two_looks_at_the_node_is_invalidated_too(void **state)
+{
+    struct world *w = *state;
+    start(w, "");
+    told_after(w, (struct shard_status){.leader = 0}, 5000);
+    run_read(w, w->conn); /* it had a leader for a moment */
+    w->server->now_us += 5000000;
+    tracking_cron(w->server);
+    assert_string_equal(received(w), ">2\r\n$10\r\ninvalidate\r\n_\r\n");
+}
+
 static void only_reads_of_a_client_that_tracks_are_remembered(void **state)
 {
     struct world *w = *state;
@@ -248,6 +259,22 @@ static void redirected_invalidations_reach_a_subscriber_of_resp2(void **state)
              "$15\r\nbroken_redirect\r\n$8\r\nredirect\r\n:%llu\r\n$8\r\nprefixes\r\n*0\r\n",
              (unsigned long long)w->conn->tracker.redirect);
     expect(w, "CLIENT TRACKINGINFO\r\n", text);
+}
+
+static void a_flush_is_told_in_the_protocol_of_who_hears_it(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "SUBSCRIBE __redis__:invalidate\r\n");
+    received(w);
+    struct other subscriber = take_second(w);
+    char options[64];
+    snprintf(options, sizeof(options), "REDIRECT %llu", (unsigned long long)subscriber.conn->id);
+    start(w, options);
+    tracking_flushed(w->server);
+    swap(w, &subscriber);
+    assert_string_equal(received(w),
+                        "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n$-1\r\n");
+    close(subscriber.client);
 }
 
 static void broadcast_tells_all_keys_of_a_turn_together(void **state)
@@ -449,6 +476,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_change_of_a_key_that_was_read_is_told_once),
+        TEST(a_read_between_two_looks_at_the_node_is_invalidated_too),
         TEST(only_reads_of_a_client_that_tracks_are_remembered),
         TEST(what_a_script_declares_and_what_it_reads_is_remembered),
         TEST(own_changes_are_told_unless_noloop),
@@ -456,6 +484,7 @@ int main(void)
         TEST(a_flush_forgets_what_nobody_tracks_any_more),
         TEST(a_large_table_is_forgotten_at_once_and_freed_in_slices),
         TEST(redirected_invalidations_reach_a_subscriber_of_resp2),
+        TEST(a_flush_is_told_in_the_protocol_of_who_hears_it),
         TEST(broadcast_tells_all_keys_of_a_turn_together),
         TEST(keys_beyond_the_limit_are_forgotten_and_told),
         TEST(an_invalidation_comes_behind_the_reply_that_it_voids),
