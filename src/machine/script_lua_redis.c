@@ -189,6 +189,8 @@ static void log_text(const struct script_run *run, int level, const char *text)
         log_warn("script", "redis.log", "script=%s text=%s", run->name, text);
     else if (level == LOG_LEVEL_NOTICE)
         log_info("script", "redis.log", "script=%s text=%s", run->name, text);
+    else
+        log_debug("script", "redis.log", "script=%s text=%s", run->name, text);
 }
 
 static int redis_log(lua_State *L)

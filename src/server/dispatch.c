@@ -704,6 +704,19 @@ static enum dispatch dispatch_follower(struct incoming *in)
     return dispatch_no_room(in, LINE_OF_WRITERS);
 }
 
+/* Redis takes back what a script changes after SCRIPT DEBUG YES. That is refused here, but
+ * redis-cli --ldb sends its EVAL whatever the reply. */
+static bool is_for_debugger(const struct incoming *in)
+{
+    struct session *session = &in->conn->session;
+    if ((in->command->flags & CMD_PURE) && strcmp(in->info->name, "script|debug") == 0)
+        session->awaits_debugger = bytes_equal_nocase_string(in->parsed[2], "yes");
+    if (!session->awaits_debugger || strncmp(in->info->name, "eval", 4) != 0)
+        return false;
+    session->awaits_debugger = false;
+    return true;
+}
+
 static enum dispatch dispatch_command(struct incoming *in)
 {
     struct conn *c = in->conn;
@@ -720,6 +733,9 @@ static enum dispatch dispatch_command(struct incoming *in)
         return dispatch_reject(in, busy_text(s));
     if (pause_holds(c, s->pause == PAUSE_NONE ? 0 : dispatch_flags(in)))
         return DISPATCH_LATER;
+    if (is_for_debugger(in))
+        return dispatch_reject(in, "ERR AvowDB has no debugger of scripts, and would keep what "
+                                   "this one changes: not executed");
     hide_secrets(in);
     if (in->info->op != OP_NONE)
         outcome = multi_operation(in);

@@ -31,6 +31,7 @@ struct session {
     bool no_touch;     /* keys that it looks at do not count as used */
     bool imports;      /* CLIENT IMPORT-SOURCE: for its requests no key is due */
     bool can_redirect; /* CLIENT CAPA REDIRECT: it was told us, and there is nothing to it here */
+    bool awaits_debugger; /* SCRIPT DEBUG YES: the next EVAL is to change nothing */
     bool is_replica;   /* REPLCONF listening-port: a server of Redis that wants to follow */
     uint16_t replica_port;
     bool wants_functions; /* REPLCONF rdb-filter-only functions: nothing else */

@@ -6,6 +6,7 @@ import time
 
 import shim
 from avow import Client, Cluster, Node, ReplyError, encode, is_sanitized, patience
+from config_tests import refused
 from follow_tests import BACKLOG, has_all, wait_until
 from import_tests import Source, sources
 
@@ -244,10 +245,38 @@ def one_who_is_refused_after_a_pause_is_not_blocked() -> None:
         assert node.info("clients")["blocked_clients"] == "0"
 
 
+def a_script_that_is_meant_for_the_debugger_changes_nothing() -> None:
+    """redis-cli --ldb does not look at the reply of SCRIPT DEBUG, and Redis would take the changes back."""
+    script = ["EVAL", "return redis.call('INCR', 'k')", 0]
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        client = Client(cluster.nodes[0].address)
+        assert "no debugger" in refused(client, "SCRIPT", "DEBUG", "yes")
+        assert client.call("GET", "k") is None
+        assert "not executed" in refused(client, *script)
+        assert client.call(*script) == 1
+        for count, words in enumerate((["SCRIPT", "DEBUG", "NO"], ["RESET"]), 2):
+            refused(client, "SCRIPT", "DEBUG", "YES")
+            client.call(*words)
+            assert client.call(*script) == count
+
+
+def every_level_of_redis_log_can_be_seen() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node = cluster.nodes[0]
+        for setting in ("notice", "debug"):
+            node.call("CONFIG", "SET", "loglevel", setting)
+            node.call("EVAL_RO", "for level = 0, 3 do redis.log(level, ARGV[1] .. level) end", 0, setting)
+        wait_until(lambda: "text=debug3" in node.log_tail(100), "the lines are not written", 10)
+        assert re.findall(r"text=(\w+)", node.log_tail(100)) == ["notice2", "notice3", "debug0", "debug1", "debug2", "debug3"]
+
+
 TESTS = [a_busy_script_may_meet_a_key_that_is_due, a_busy_script_keeps_its_client_s_caching,
          the_stream_of_a_source_waits_for_a_busy_script, messages_keep_their_order_around_a_read_that_waits,
          a_stop_ends_a_busy_script_that_reads, a_pause_ends_while_a_script_is_busy,
          a_migrate_under_way_waits_for_a_busy_script,
          a_login_during_a_busy_script_leaves_no_verdict_for_the_next,
          requests_during_a_busy_script_leave_no_memory_behind,
-         one_who_is_refused_after_a_pause_is_not_blocked]
+         one_who_is_refused_after_a_pause_is_not_blocked,
+         a_script_that_is_meant_for_the_debugger_changes_nothing, every_level_of_redis_log_can_be_seen]
