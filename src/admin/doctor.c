@@ -307,7 +307,7 @@ static void check_archive(struct doctor *d)
             "while, then the archive gets a gap",
             "The log has not been archived for %llu s, since entry %llu.",
             U(status->archive_failing_ms / 1000), U(status->archive_index));
-    if (status->archive_gaps > 0)
+    if (status->archive_gap_last != 0)
         say(d, "RAFT BACKUP now: points behind it can be restored again; then remove the segments "
             "before the gap",
             "The archive of this node lacks entries %llu to %llu.", U(status->archive_gap_first),

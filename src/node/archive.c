@@ -13,12 +13,20 @@
 #define HANGS_US (10 * 1000000ull) /* a job that takes so long counts as failing */
 #define FINISH_US (5 * 1000000ull) /* half of what the server gives its end */
 #define WARN_AGAIN_US (60 * 1000000ull)
+#define LOOK_PAUSES 100 /* times as long as a look took: the folder may have millions of names */
 
 /* --- in the worker ---------------------------------------------------------------------------- */
 
 static struct archive *of(struct job *job)
 {
     return container_of(job, struct archive, job);
+}
+
+static void list_work(struct job *job)
+{
+    struct archive *a = of(job);
+    segment_names_clear(&a->names);
+    a->status = segment_list(a->task.disk, a->task.dir, a->task.cluster, &a->names, &a->error);
 }
 
 static void look_work(struct job *job)
@@ -28,7 +36,7 @@ static void look_work(struct job *job)
     if (a->status == STATUS_OK)
         a->status = disk_make_dir(a->task.disk, a->task.dir, &a->error);
     if (a->status == STATUS_OK)
-        a->status = segment_list(a->task.disk, a->task.dir, a->task.cluster, &a->names, &a->error);
+        list_work(job);
 }
 
 /* One that the look found, and that has the next entry. false: none that can still be read. */
@@ -65,9 +73,18 @@ static enum status compare(struct segment_task *t, const struct segment *s, stru
     return status;
 }
 
+static bool is_gone(const struct segment_task *t, const struct segment_name *name)
+{
+    char text[SEGMENT_NAME_SIZE];
+    bool exists;
+    segment_name_text(name, text);
+    return disk_exists(t->disk, t->dir, text, &exists, NULL) == STATUS_OK && !exists;
+}
+
 static void write_work(struct job *job)
 {
     struct archive *a = of(job);
+    const raft_index first = a->task.next;
     struct segment found;
     a->has_compared = read_found(a, &found);
     if (a->has_compared) {
@@ -80,6 +97,10 @@ static void write_work(struct job *job)
                                               : STATUS_OK;
     if (a->status == STATUS_OK)
         a->status = segment_task_run(&a->task, &a->error);
+    if (a->status != STATUS_OK)
+        return;
+    a->has_missed = a->written.first != 0 && is_gone(&a->task, &a->written);
+    a->written = (struct segment_name){a->task.cluster, first, a->task.next - 1};
 }
 
 static void job_ended(struct job *job)
@@ -93,7 +114,7 @@ static void submit(struct consensus *c, void (*work)(struct job *))
     CHECK(!a->job_runs);
     a->job = (struct job){.work = work, .done = job_ended};
     a->job_runs = true;
-    a->job_done = false;
+    a->job_done = a->has_missed = false;
     a->taken_bytes = c->compaction.log_bytes;
     a->job_us = c->now_us;
     c->o.workers.submit(c->o.workers.context, WORKER_ARCHIVE, &a->job);
@@ -112,36 +133,37 @@ static void note_gap(struct archive *a, raft_index first, raft_index last)
 {
     if (first > MIN(last, a->base))
         return;
-    if (a->gaps == 0 || first != a->gap_last + 1) {
+    if (a->gap.last == 0 || first != a->gap.last + 1) {
         a->gaps++;
-        a->gap_first = first;
+        a->gap = (struct archive_gap){.first = first};
     }
-    a->gap_last = MIN(last, a->base);
+    a->gap.last = MIN(last, a->base);
 }
 
-/* How far the segments that are there reach from the log's beginning without a gap, and what gaps
- * earlier lives left before it. What lies before the first segment was never archived. */
-static void look_at_names(struct archive *a, const struct segment_names *list)
+/* How far the segments that are there reach from behind the entry `from` without a gap, and what
+ * gaps lie before the log. What lies before the first segment was never archived, or is pruned. */
+static void look_at_names(struct archive *a, raft_index from)
 {
+    const struct segment_names *list = &a->names;
     raft_index covered = list->count > 0 ? list->names[0].first - 1 : a->base;
-    a->archived = a->base;
+    a->found_whole = from;
     for (size_t i = 0; i < list->count; i++) {
         const struct segment_name *name = &list->names[i];
         note_gap(a, covered + 1, name->first - 1);
         covered = MAX(covered, name->last);
-        if (name->first <= a->archived + 1)
-            a->archived = MAX(a->archived, name->last);
+        if (name->first <= a->found_whole + 1)
+            a->found_whole = MAX(a->found_whole, name->last);
     }
     note_gap(a, covered + 1, a->base);
     a->found = covered;
-    a->found_whole = a->archived;
-    a->archived = MAX(a->base + 1, MIN(a->archived, a->task.to)) - 1; /* the next is compared */
+    a->gap.is_listed = a->gap.last != 0;
 }
 
 static void tell_gap(const struct consensus *c)
 {
-    log_error("consensus", "the archive has a gap: make a backup", "first=%" PRIu64 " last=%" PRIu64
-              " dir=%s", c->archive.gap_first, c->archive.gap_last, c->archive.task.dir);
+    log_error("consensus", "the archive has a gap: make a backup",
+              "first=%" PRIu64 " last=%" PRIu64 " dir=%s", c->archive.gap.first,
+              c->archive.gap.last, c->archive.task.dir);
 }
 
 static void failed(struct consensus *c, const char *why)
@@ -157,23 +179,68 @@ static void failed(struct consensus *c, const char *why)
               why, a->archived, c->o.archive_dir);
 }
 
+static void plan_look(struct consensus *c, bool is_needed)
+{
+    struct archive *a = &c->archive;
+    const uint64_t pause_us = MAX(RETRY_US, LOOK_PAUSES * (c->now_us - a->job_us));
+    a->look_us = is_needed ? c->now_us + pause_us : 0;
+}
+
+static void take_first_look(struct consensus *c)
+{
+    struct archive *a = &c->archive;
+    look_at_names(a, a->base);
+    a->archived = MAX(a->base + 1, MIN(a->found_whole, a->task.to)) - 1; /* the next is compared */
+    a->is_known = true;
+    plan_look(c, a->gap.is_listed);
+    if (a->gaps > 0)
+        tell_gap(c);
+}
+
+/* What was moved away is not written again, but a hole behind what is there. A gap ends with the
+ * segments before it; one that never had any stays. */
+static void take_later_look(struct consensus *c)
+{
+    struct archive *a = &c->archive;
+    const struct archive_gap told = a->gap;
+    const uint64_t gaps = a->gaps;
+    struct raft_status at;
+    raft_status(c->raft, &at);
+    a->base = at.first_index - 1;
+    a->gap = (struct archive_gap){0};
+    look_at_names(a, MAX(a->base, a->names.names[0].first - 1));
+    if (a->found <= a->archived)
+        segment_names_clear(&a->names);
+    a->archived = MIN(a->archived, a->found_whole);
+    a->gaps = gaps + (a->gap.last > told.last);
+    if (a->gaps > gaps)
+        tell_gap(c);
+    if (a->gap.last == 0 && !told.is_listed)
+        a->gap = told;
+}
+
 static void job_results(struct consensus *c)
 {
     struct archive *a = &c->archive;
     a->job_runs = a->job_done = false;
-    if (a->status == STATUS_OK && !a->is_known)
-        look_at_names(a, &a->names);
+    if (a->job.work == list_work) {
+        a->failing_us = 0; /* the next write tells */
+        if (a->status == STATUS_OK && a->names.count > 0)
+            take_later_look(c);
+        plan_look(c, a->status != STATUS_OK || a->gap.is_listed);
+        return;
+    }
     if (a->status != STATUS_OK) {
         failed(c, a->error.text);
         return;
     }
     a->failing_us = a->warned_us = 0;
     if (!a->is_known) {
-        a->is_known = true;
-        if (a->gaps > 0)
-            tell_gap(c);
+        take_first_look(c);
         return;
     }
+    if (a->has_missed)
+        a->look_us = c->now_us;
     a->segments += !a->has_compared;
     a->archived = a->task.next - 1;
     if (a->archived >= a->found)
@@ -208,10 +275,12 @@ static void archive_more(struct consensus *c, const struct raft_status *at)
     struct archive *a = &c->archive;
     const raft_index to = MIN(at->commit_index, at->persisted_index);
     const raft_index there = MAX(a->archived, a->found_whole);
-    if (at->first_index > there + 1) {
+    const bool is_newcomer = there == 0 && c->receive.count > 0; /* it never had those entries */
+    if (at->first_index > there + 1 && !is_newcomer) {
         a->base = at->first_index - 1;
         note_gap(a, there + 1, a->base);
         tell_gap(c);
+        a->look_us = c->now_us;
     }
     a->archived = MAX(a->archived, at->first_index - 1);
     if (to <= a->archived)
@@ -233,6 +302,10 @@ void archive_tick(struct consensus *c)
         failed(c, "its disk does not answer");
     if (a->job_runs || snapshot_is_installing(c))
         return;
+    if (a->look_us != 0 && a->look_us <= c->now_us && a->failing_us == 0) {
+        submit(c, list_work);
+        return;
+    }
     const bool is_much = c->compaction.log_bytes - a->log_bytes >= SEGMENT_BYTES;
     if (c->now_us < a->due_us && (!is_much || a->failing_us != 0))
         return;

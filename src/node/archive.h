@@ -9,6 +9,10 @@
  * use to anybody, and the hole is counted, logged, and told by RAFT DOCTOR. A snapshot's install
  * makes one too. What other nodes archive below the same directory may fill it.
  *
+ * While a disk is not mounted, segments go below its mount point. So the folder is looked at again
+ * when the last segment is gone from it, and what it lacks is written from the log, or is a gap.
+ * It is also looked at while it has a gap, to see the segments before that go.
+ *
  * A directory that was put back to an older copy goes on under its cluster's id, with other entries
  * at indexes that the archive has. So a start compares the newest entry that both have, and all
  * that the archive has behind it. While one differs nothing is added: a restore would mix them. */
@@ -17,6 +21,11 @@
 #define NODE_ARCHIVE_H
 
 #include "node/backup.h"
+
+struct archive_gap {
+    raft_index first, last; /* 0: none */
+    bool is_listed;         /* a look has seen segments before it */
+};
 
 struct archive {
     struct job job;
@@ -29,9 +38,12 @@ struct archive {
     raft_index found;      /* where they end, */
     raft_index found_whole; /* and their part that goes on from .base without a gap */
     bool has_compared;     /* the job has, and written nothing */
+    struct segment_name written; /* last; the worker's */
+    bool has_missed;             /* the job has: the segment before its own */
+    uint64_t look_us;            /* when the folder is looked at again; 0: there is no need */
     raft_index base;       /* the log begins behind it: at the look, at the newest gap */
     raft_index archived;   /* everything up to here is there, or counted as a gap */
-    raft_index gap_first, gap_last; /* the newest gap */
+    struct archive_gap gap; /* the newest */
     uint64_t gaps, segments;
     uint64_t due_us;       /* not before that */
     uint64_t log_bytes, taken_bytes; /* compaction.log_bytes up to .archived; of the job */

@@ -91,8 +91,8 @@ static void fill_archive(const struct consensus *c, struct consensus_status *sta
     status->archive_index = a->archived;
     status->archive_segments = a->segments;
     status->archive_gaps = a->gaps;
-    status->archive_gap_first = a->gap_first;
-    status->archive_gap_last = a->gap_last;
+    status->archive_gap_first = a->gap.first;
+    status->archive_gap_last = a->gap.last;
     if (a->failing_us != 0)
         status->archive_failing_ms = MAX(1, (c->now_us - a->failing_us) / 1000);
 }

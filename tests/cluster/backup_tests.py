@@ -635,10 +635,79 @@ def an_archive_is_not_continued_by_a_directory_that_was_put_back() -> None:
         assert "is not that of" in check("restore", series + "/000001", copy + "-2", "--archive", archive, want=1)
 
 
+def write_and_archive(node, *words) -> None:
+    node.call(*words)
+    archived(node, int(node.info("raft")["raft_commit_index"]))
+
+
+def what_a_disk_missed_while_it_was_away_is_archived_again() -> None:
+    """Meanwhile the node writes into the mount point. To it that is as if its segments had been moved elsewhere."""
+    with Cluster(1, namespaces=False, options=["--archive-interval", "1"]) as cluster:
+        node = cluster.nodes[0]
+        archive, series = (os.path.join(cluster.directory, name) for name in ("archive", "series"))
+        cluster.options += ["--archive-dir", archive]
+        cluster.form()
+        backup(node, series)
+        write_and_archive(node, "RPUSH", "list", "before")
+        before = int(node.info("raft")["raft_archive_index"])
+        os.rename(archive, archive + ".disk")
+        os.mkdir(archive)
+        for _ in range(2):
+            write_and_archive(node, "RPUSH", "list", "away")
+        os.rename(archive, archive + ".below")
+        os.rename(archive + ".disk", archive)
+        assert int(min(os.listdir(archive + ".below/node-1")).split("-")[1]) > before
+        for _ in range(2):
+            write_and_archive(node, "RPUSH", "list", "back")
+        with Restored(series, "--archive", archive) as restored:
+            assert restored.call("LRANGE", "list", 0, -1) == [b"before", b"away", b"away", b"back", b"back"]
+        assert node.info("raft")["raft_archive_gaps"] == "0"
+
+
+def a_gap_is_told_until_the_segments_before_it_are_removed() -> None:
+    with Cluster(1, namespaces=False, options=[*SMALL_LOGS, "--archive-interval", "1"]) as cluster:
+        node = cluster.nodes[0]
+        archive = os.path.join(cluster.directory, "archive")
+        cluster.options += ["--archive-dir", archive]
+        cluster.form()
+        write_and_archive(node, "SET", "key", "before")
+        before, missed = os.listdir(archive + "/node-1"), int(node.info("raft")["raft_archive_index"]) + 1
+        os.rename(archive, archive + ".disk")
+        os.mkdir(archive)
+        while int(node.info("raft")["raft_log_first_index"]) <= missed:
+            write_and_archive(node, "SET", "key", os.urandom(4 << 20))
+        os.rename(archive, archive + ".below")
+        os.rename(archive + ".disk", archive)
+        for _ in range(3):
+            write_and_archive(node, "SET", "key", "back")
+        assert b"lacks entries %d to" % missed in node.call("RAFT", "DOCTOR")
+        for name in before:
+            os.unlink(os.path.join(archive, "node-1", name))
+        wait_for("it is still told", lambda: b"lacks entries" not in node.call("RAFT", "DOCTOR"), 120)
+        assert node.info("raft")["raft_archive_gaps"] == "1"
+
+
+def the_archive_of_a_new_node_begins_behind_its_snapshot() -> None:
+    with Cluster(2, namespaces=False, options=[*SMALL_LOGS, "--archive-interval", "1"]) as cluster:
+        first, new = cluster.nodes
+        new.options = ["--archive-dir", cluster.directory + "/archive"]
+        first.start()
+        cluster.wait_writable(nodes=[first])
+        while first.info("raft")["raft_log_first_index"] == "1":
+            first.call("SET", "key", os.urandom(1 << 20))
+        new.start()
+        cluster.add(new)
+        cluster.wait_writable()
+        write_and_archive(new, "SET", "key", "behind")
+        assert new.info("raft")["raft_archive_gaps"] == "0"
+        assert b"archive" not in new.call("RAFT", "DOCTOR")
+
+
 TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_backups_and_restores,
          a_snapshot_calls_a_backup_off, any_point_is_restored, a_node_that_is_stopped_archives_the_rest,
          an_archive_that_cannot_be_written_is_told, a_time_at_which_the_archive_failed_is_restored,
          a_disk_for_backups_that_hangs_holds_up_nothing_else, a_backup_that_hangs_does_not_keep_a_snapshot_out,
          a_mistake_is_found_anywhere_in_a_transaction, a_backup_without_a_leader_says_what_it_may_lack,
          an_archive_is_not_continued_by_a_directory_that_was_put_back, the_time_of_the_last_backup_outlives_a_restart,
-         the_rate_counts_bytes_and_not_files]
+         the_rate_counts_bytes_and_not_files, what_a_disk_missed_while_it_was_away_is_archived_again,
+         a_gap_is_told_until_the_segments_before_it_are_removed, the_archive_of_a_new_node_begins_behind_its_snapshot]
