@@ -14,6 +14,7 @@
 #define BACKUP_CHUNK ((size_t)1 << 20)
 #define BACKUP_ID_BIT ((uint64_t)1 << 63) /* its checkpoints are not those of transfers */
 #define LOG_WAIT_US (30 * 1000000ull)     /* for a slow disk to hold what is committed */
+#define ROOM_WAIT_US (10 * 1000000ull)    /* for a compaction to give its room back */
 #define RECORD_NAME "last-backup" /* in the node's directory: seconds since 1970, and a newline */
 
 /* --- in the worker ---------------------------------------------------------------------------- */
@@ -207,6 +208,16 @@ static void abort_work(struct job *job)
     drop_checkpoint(b);
 }
 
+static void drop_work(struct job *job)
+{
+    drop_checkpoint(container_of(job, struct backup, drop));
+}
+
+static void drop_ended(struct job *job)
+{
+    container_of(job, struct backup, drop)->drop_runs = false;
+}
+
 static void job_ended(struct job *job)
 {
     of(job)->job_done = true;
@@ -273,7 +284,7 @@ void backup_admin(struct consensus *c, struct admin *admin)
     b->admin = admin;
     b->reserve = c->o.disk_reserve;
     b->begun_us = b->budget_us = c->now_us;
-    b->budget = b->wait_us = b->id = 0;
+    b->budget = b->wait_us = b->room_us = b->id = 0;
     b->called_off = NULL;
     b->file = 0;
     b->is_begun = false;
@@ -406,9 +417,30 @@ static void wait_turn(struct consensus *c)
     submit(c, BACKUP_CHECKPOINT, checkpoint_work);
 }
 
+/* On a disk that was full before, a backup takes nothing from clients, and may be needed most. */
+static void watch_room(struct consensus *c)
+{
+    struct backup *b = &c->backup;
+    if ((b->step != BACKUP_LOG && b->step != BACKUP_COPY) || b->drop_runs)
+        return;
+    if (c->space.own == SPACE_PLENTY)
+        b->room_us = c->now_us;
+    if (b->room_us == 0 || c->now_us - b->room_us < ROOM_WAIT_US)
+        return;
+    b->room_us = 0;
+    b->called_off = "the disk of this node has filled meanwhile, and a backup keeps old files"
+                    " there: try again, or back up another node";
+    b->drop = (struct job){.work = drop_work, .done = drop_ended};
+    b->drop_runs = true;
+    c->o.workers.submit(c->o.workers.context, WORKER_SNAPSHOT, &b->drop);
+}
+
 void backup_turn(struct consensus *c)
 {
     struct backup *b = &c->backup;
+    watch_room(c);
+    if (b->drop_runs)
+        return;
     if (b->job_done)
         job_results(c);
     if (b->job_runs || b->step == BACKUP_IDLE)

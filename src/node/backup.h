@@ -7,7 +7,8 @@
  * The checkpoint is hard links; the log follows from its last entry to what was committed when it
  * was made, so the backup ends with everything that was acknowledged before it was asked for.
  * All disk work is a worker's, in small jobs, not more than backup-rate bytes a second.
- * An install of a snapshot ends a backup: the log that it copies may go. */
+ * An install of a snapshot ends a backup: the log that it copies may go. So does a node's disk that
+ * fills meanwhile: the checkpoint keeps the files that compactions have replaced. */
 
 #ifndef NODE_BACKUP_H
 #define NODE_BACKUP_H
@@ -52,6 +53,9 @@ struct backup {
     bool job_runs, job_done;
     enum backup_step step;
     struct admin *admin;
+    struct job drop; /* of the checkpoint, beside a job that may hang */
+    bool drop_runs;
+    uint64_t room_us;   /* when the node's disk last had room behind the checkpoint; 0: never */
     bool had_no_leader; /* when it was asked: it may not have known what is committed */
     struct snapshot_place place;
     uint64_t reserve; /* bytes that stay free */

@@ -2,11 +2,12 @@
 import glob
 import os
 import random
+import shutil
 import time
 
 from avow import Client, Cluster, ReplyError
 from disk_tests import SmallDisk, needs_mounts
-from shim import DELAY, HANG, READ, SYNC, BadDisk
+from shim import DELAY, HANG, READ, SYNC, WRITE, BadDisk
 from snapshot_tests import OPTIONS, log_says, miss_12_mb, wait_for, write_much
 
 RESERVE_MIB = 128
@@ -55,6 +56,43 @@ def a_backup_is_given_up_when_the_disk_fills() -> None:
         except ReplyError as e:
             assert "has filled meanwhile" in str(e), e
         assert disk.written() < 1000
+
+
+@needs_mounts
+def a_backup_that_hangs_does_not_keep_the_node_s_disk_full() -> None:
+    """Its checkpoint has the files of what was deleted since."""
+    cluster = Cluster(1, namespaces=False, steady_disk=True, options=(*OPTIONS, "--disk-reserve", "%dmb" % RESERVE_MIB))
+    node, far = cluster.nodes[0], os.path.join(cluster.directory, "far")
+    os.mkdir(far)
+    with SmallDisk(node.home, 2 * DISK_MIB) as disk, cluster:
+        def checkpoint_tables() -> list[int]:
+            return [size for path, size in node.tables().items() if "/checkpoint" in path]
+
+        def fill_up() -> None:
+            disk.settle()
+            disk.resize((shutil.disk_usage(disk.path).used >> 20) + RESERVE_MIB * 3 // 4)
+            wait_for("there is still room", lambda: node.info("raft")["raft_disk_space"] == "low")
+
+        far_disk = BadDisk(node, directory=far)
+        cluster.form()
+        write_much(node, 120, random.Random(1))
+        far_disk.set(HANG, WRITE, "backups/part-1/state/")
+        client = Client(node.address, 120)
+        client.send("RAFT", "BACKUP", far + "/backups")
+        wait_for("nothing is copied", lambda: far_disk.hits > 0)
+        node.call("FLUSHALL")
+        wait_for("it is not flushed", lambda: sum(node.tables().values()) - sum(checkpoint_tables()) < 1 << 20)
+        fill_up()
+        wait_for("the files stay", lambda: not checkpoint_tables(), 40)
+        cluster.wait_writable(60)
+        far_disk.heal()
+        try:
+            raise AssertionError(client.receive())
+        except ReplyError as e:
+            assert "the disk of this node has filled" in str(e), e
+        fill_up()
+        assert node.call("RAFT", "BACKUP", far + "/backups").startswith(b"OK ")  # full from the start
+        cluster.check_logs()
 
 
 def the_file_of_a_killed_save_goes_at_the_next_start() -> None:
@@ -113,4 +151,4 @@ def the_log_gives_space_back_during_a_long_save() -> None:
 
 TESTS = [a_snapshot_is_given_up_when_the_disk_fills, a_backup_is_given_up_when_the_disk_fills,
          the_file_of_a_killed_save_goes_at_the_next_start, a_save_ends_in_the_middle_of_a_large_list,
-         the_log_gives_space_back_during_a_long_save]
+         the_log_gives_space_back_during_a_long_save, a_backup_that_hangs_does_not_keep_the_node_s_disk_full]
