@@ -287,6 +287,16 @@ static enum status find_free_number(struct backup_writer *w, char path[static DI
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
+/* Who prunes a series by age must not find its file older than the newest backup. */
+static void renew_series(const struct backup_writer *w)
+{
+    char path[DISK_PATH_MAX];
+    struct error e;
+    if (disk_join(path, w->dir, "SERIES", &e) != STATUS_OK ||
+        disk_write(w->disk, path, 0, BYTES(SERIES_TEXT), &e) != STATUS_OK)
+        log_warn("kv", "the file SERIES keeps its old time", "error=\"%s\"", e.text);
+}
+
 enum status backup_commit(struct backup_writer *w, struct error *e)
 {
     char path[DISK_PATH_MAX], final[DISK_PATH_MAX];
@@ -302,6 +312,8 @@ enum status backup_commit(struct backup_writer *w, struct error *e)
         status = find_free_number(w, final, e);
     if (status == STATUS_OK)
         status = disk_rename(w->disk, w->part, final, e);
+    if (status == STATUS_OK)
+        renew_series(w);
     buf_clear(&bytes);
     return status;
 }

@@ -3,6 +3,7 @@
 
 #include "test.h"
 
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/panic.h"
@@ -389,6 +390,24 @@ static void remains_in_a_series_stop_no_backup(void **state)
     scene_close(&s);
 }
 
+static void pruning_by_age_leaves_a_series(void **state)
+{
+    (void)state;
+    struct scene s;
+    char command[DISK_PATH_MAX + 128];
+    uint64_t shared;
+    scene_open(&s, PLACE_REAL);
+    MUST(make_backup(&s, 10, &shared, error));
+    snprintf(command, sizeof(command), "touch -d '10 days ago' '%s'/*", s.dir);
+    assert_int_equal(system(command), 0);
+    MUST(make_backup(&s, 20, &shared, error));
+    snprintf(command, sizeof(command), "find '%s'/* -prune -mtime +7 -exec rm -r {} +", s.dir);
+    assert_int_equal(system(command), 0);
+    assert_int_equal(whole_backups(&s), 1);
+    MUST(make_backup(&s, 30, &shared, error));
+    scene_close(&s);
+}
+
 static void a_slash_at_the_end_names_the_same_series(void **state)
 {
     (void)state;
@@ -420,6 +439,7 @@ int main(void)
         cmocka_unit_test(other_places_are_refused),
         cmocka_unit_test(damage_is_not_passed_on_to_the_next_backup),
         cmocka_unit_test(remains_in_a_series_stop_no_backup),
+        cmocka_unit_test(pruning_by_age_leaves_a_series),
         cmocka_unit_test(a_slash_at_the_end_names_the_same_series),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
