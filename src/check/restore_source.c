@@ -28,6 +28,8 @@ static enum status choose(struct restore_source *s, struct error *e)
     size_t left = numbers.size / sizeof(uint64_t);
     if (status == STATUS_OK && left == 0)
         status = fail(e, STATUS_NOT_FOUND, "%.200s: no backup is whole yet", s->wanted->backup);
+    if (status == STATUS_OK)
+        status = backup_check_newest(s->log.disk, s->wanted->backup, &numbers, e);
     for (; status == STATUS_OK && left > 0; left--) {
         uint64_t number;
         memcpy(&number, buf_data(&numbers) + (left - 1) * sizeof(number), sizeof(number));

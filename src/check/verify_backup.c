@@ -127,6 +127,10 @@ static int verify_series(const char *dir, struct verified *last)
         if (backup_path(dir, number, path, &e) == STATUS_OK)
             mistakes += verify_one(path, last, i + sizeof(number) == numbers.size);
     }
+    if (backup_check_newest(disk_real(), dir, &numbers, &e) != STATUS_OK) {
+        printf("WRONG: %s\n", e.text);
+        mistakes++;
+    }
     if (numbers.size == 0) {
         printf("no backup is whole yet\n");
         mistakes++;

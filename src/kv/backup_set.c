@@ -205,6 +205,28 @@ enum status backup_list(struct disk *disk, const char *dir, struct buf *numbers,
     return status;
 }
 
+enum status backup_check_newest(struct disk *disk, const char *dir, const struct buf *numbers,
+                                struct error *e)
+{
+    char path[DISK_PATH_MAX];
+    uint64_t last, size;
+    bool is_whole = false; /* made since the listing */
+    if (numbers->size == 0)
+        return STATUS_OK;
+    memcpy(&last, buf_data(numbers) + numbers->size - sizeof(last), sizeof(last));
+    enum status status = backup_path(dir, last + 1, path, e);
+    if (status == STATUS_OK)
+        status = disk_size(disk, path, &size, e);
+    if (status == STATUS_OK)
+        status = disk_exists(disk, path, "MANIFEST", &is_whole, e);
+    if (status == STATUS_OK && !is_whole)
+        return fail(e, STATUS_CORRUPT,
+                    "%.200s has no MANIFEST: it was copied or removed in part. "
+                    "Complete it, remove it, or name an older backup",
+                    path);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 enum status backup_refuse_as_node(struct disk *disk, const char *dir, struct error *e)
 {
     struct backup_manifest m;
