@@ -4,8 +4,10 @@
 
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
+#include "base/panic.h"
 #include "kv/kv_backend.h"
 
 enum status disk_join(char path[static DISK_PATH_MAX], const char *dir, const char *name,
@@ -29,10 +31,50 @@ enum status disk_make_dir(struct disk *d, const char *path, struct error *e)
     return d->ops->make_dir(d, path, e);
 }
 
+enum status disk_visit(struct disk *d, const char *path, disk_visitor *visit, void *context,
+                       struct error *e)
+{
+    return d->ops->list(d, path, visit, context, e);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Puts the NUL-ended names in buf into order. */
+static void sort_names(struct buf *names)
+{
+    size_t count = 0;
+    for (const char *name = NULL; disk_next_name(names, &name);)
+        count++;
+    struct buf sorted = {0};
+    const char **pointers = xmalloc(count * sizeof(*pointers));
+    const char *next = (const char *)buf_data(names);
+    for (size_t i = 0; i < count; i++) {
+        pointers[i] = next;
+        next += strlen(next) + 1;
+    }
+    qsort(pointers, count, sizeof(*pointers), by_name);
+    for (size_t i = 0; i < count; i++)
+        buf_append(&sorted, pointers[i], strlen(pointers[i]) + 1);
+    free(pointers);
+    buf_clear(names);
+    *names = sorted;
+}
+
+static void append_name(void *names, const char *name)
+{
+    buf_append(names, name, strlen(name) + 1);
+}
+
 enum status disk_list(struct disk *d, const char *path, struct buf *names, struct error *e)
 {
     buf_reset(names);
-    return d->ops->list(d, path, names, e);
+    const enum status status = disk_visit(d, path, append_name, names, e);
+    if (status == STATUS_OK)
+        sort_names(names);
+    return status;
 }
 
 bool disk_next_name(const struct buf *names, const char **name)

@@ -35,6 +35,10 @@ enum status disk_list(struct disk *d, const char *path, struct buf *names,
                       struct error *e) MUST_CHECK;
 /* Steps through such names, from *name = NULL on; false behind the last. */
 bool disk_next_name(const struct buf *names, const char **name);
+/* The same names one by one, in any order: for a directory that may have millions. */
+typedef void disk_visitor(void *context, const char *name);
+enum status disk_visit(struct disk *d, const char *path, disk_visitor *visit, void *context,
+                       struct error *e) MUST_CHECK;
 
 /* Removes a file, or a directory with all in it, durably; fine when there is none. */
 enum status disk_remove(struct disk *d, const char *path, struct error *e) MUST_CHECK;

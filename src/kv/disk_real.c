@@ -66,37 +66,14 @@ static enum status real_make_dir(struct disk *d, const char *path, struct error 
     return sync_parent(path, e);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-/* Puts the NUL-ended names in buf into order. */
-static void sort_names(struct buf *names, size_t count)
-{
-    struct buf sorted = {0};
-    const char **pointers = xmalloc(count * sizeof(*pointers));
-    const char *next = (const char *)buf_data(names);
-    for (size_t i = 0; i < count; i++) {
-        pointers[i] = next;
-        next += strlen(next) + 1;
-    }
-    qsort(pointers, count, sizeof(*pointers), by_name);
-    for (size_t i = 0; i < count; i++)
-        buf_append(&sorted, pointers[i], strlen(pointers[i]) + 1);
-    free(pointers);
-    buf_clear(names);
-    *names = sorted;
-}
-
-static enum status real_list(struct disk *d, const char *path, struct buf *names, struct error *e)
+static enum status real_list(struct disk *d, const char *path, disk_visitor *visit, void *context,
+                             struct error *e)
 {
     (void)d;
     DIR *dir = opendir(path);
     if (dir == NULL)
         return system_failed(e, "open", path);
     enum status status = STATUS_OK;
-    size_t count = 0;
     for (;;) {
         errno = 0;
         const struct dirent *entry = readdir(dir);
@@ -108,12 +85,9 @@ static enum status real_list(struct disk *d, const char *path, struct buf *names
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
             strcmp(entry->d_name, "lost+found") == 0)
             continue;
-        buf_append(names, entry->d_name, strlen(entry->d_name) + 1);
-        count++;
+        visit(context, entry->d_name);
     }
     closedir(dir);
-    if (status == STATUS_OK)
-        sort_names(names, count);
     return status;
 }
 

@@ -56,7 +56,8 @@ struct disk_ops {
                            struct error *e);
     enum status (*destroy_kv)(struct disk *d, const char *path, struct error *e);
     enum status (*make_dir)(struct disk *d, const char *path, struct error *e);
-    enum status (*list)(struct disk *d, const char *path, struct buf *names, struct error *e);
+    enum status (*list)(struct disk *d, const char *path, disk_visitor *visit, void *context,
+                        struct error *e);
     enum status (*remove)(struct disk *d, const char *path, struct error *e);
     enum status (*rename)(struct disk *d, const char *from, const char *to, struct error *e);
     enum status (*size)(struct disk *d, const char *path, uint64_t *size, struct error *e);

@@ -281,7 +281,8 @@ static const char *below(const char *path, const char *dir)
     return strncmp(path, dir, size) == 0 && path[size] == '/' ? path + size + 1 : NULL;
 }
 
-static enum status mem_list(struct disk *d, const char *path, struct buf *names, struct error *e)
+static enum status mem_list(struct disk *d, const char *path, disk_visitor *visit, void *context,
+                            struct error *e)
 {
     struct kv_mem_disk *m = mem_of(d);
     bool done;
@@ -298,7 +299,7 @@ static enum status mem_list(struct disk *d, const char *path, struct buf *names,
     }
     const struct tree *row = tree_at_least(sorted, BYTES_NONE);
     for (; row != NULL; row = tree_above(sorted, tree_key(row)))
-        buf_append_bytes(names, tree_key(row));
+        visit(context, tree_key(row).data);
     tree_release(sorted);
     return STATUS_OK;
 }

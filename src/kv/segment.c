@@ -105,25 +105,35 @@ static int by_first(const void *a, const void *b)
     return one->last < other->last ? -1 : one->last > other->last;
 }
 
+struct listing {
+    uint64_t cluster;
+    struct segment_names *list;
+    size_t capacity;
+};
+
+static void add_if_segment(void *context, const char *text)
+{
+    struct listing *l = context;
+    struct segment_name name;
+    if (!segment_name_parse(text, &name) || name.cluster != l->cluster)
+        return;
+    if (l->list->count == l->capacity) {
+        l->capacity = MAX(64, 2 * l->capacity);
+        l->list->names = xrealloc(l->list->names, l->capacity * sizeof(name));
+    }
+    l->list->names[l->list->count++] = name;
+}
+
 enum status segment_list(struct disk *disk, const char *dir, uint64_t cluster,
                          struct segment_names *list, struct error *e)
 {
-    struct buf names = {0}, found = {0};
+    struct listing listing = {.cluster = cluster, .list = list};
     *list = (struct segment_names){0};
-    const enum status status = disk_list(disk, dir, &names, e);
-    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
-        struct segment_name parsed;
-        if (segment_name_parse(name, &parsed) && parsed.cluster == cluster)
-            buf_append(&found, &parsed, sizeof(parsed));
-    }
-    buf_clear(&names);
-    list->count = found.size / sizeof(*list->names);
-    if (list->count > 0) {
-        list->names = xmalloc(found.size);
-        memcpy(list->names, buf_data(&found), found.size);
+    const enum status status = disk_visit(disk, dir, add_if_segment, &listing, e);
+    if (status != STATUS_OK)
+        segment_names_clear(list);
+    if (list->count > 0)
         qsort(list->names, list->count, sizeof(*list->names), by_first);
-    }
-    buf_clear(&found);
     return status;
 }
 

@@ -10,8 +10,9 @@ import threading
 import time
 
 import shim
-from avow import Client, Cluster, ReplyError, patience
+from avow import Client, Cluster, ReplyError, is_sanitized, patience
 from disk_tests import SmallDisk, needs_mounts
+from memory_tests import resident_mb
 from snapshot_tests import OPTIONS as SMALL_LOGS
 from snapshot_tests import log_says, wait_for
 
@@ -703,6 +704,24 @@ def the_archive_of_a_new_node_begins_behind_its_snapshot() -> None:
         assert b"archive" not in new.call("RAFT", "DOCTOR")
 
 
+def a_long_archive_is_listed_in_little_memory() -> None:
+    """Of a month at the default interval."""
+    with Cluster(1, namespaces=False, steady_disk=True) as cluster:
+        node, archive = cluster.nodes[0], cluster.directory + "/archive"
+        node.options = ["--archive-dir", archive, "--archive-interval", "1"]
+        cluster.form()
+        write_and_archive(node, "SET", "key", "first")
+        before, name = resident_mb(node, "VmHWM"), node.info("raft")["raft_cluster"]
+        assert node.terminate() == 0
+        for index in range(1000, 301000):
+            os.mknod("%s/node-1/%s-%020d-%020d.segment" % (archive, name, index, index))
+        node.start()
+        cluster.wait_writable()
+        write_and_archive(node, "SET", "key", "second")
+        grown = resident_mb(node, "VmHWM") - before
+        assert grown < 44 or is_sanitized(), "%d MB more" % grown
+
+
 TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_backups_and_restores,
          a_snapshot_calls_a_backup_off, any_point_is_restored, a_node_that_is_stopped_archives_the_rest,
          an_archive_that_cannot_be_written_is_told, a_time_at_which_the_archive_failed_is_restored,
@@ -710,4 +729,5 @@ TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_bac
          a_mistake_is_found_anywhere_in_a_transaction, a_backup_without_a_leader_says_what_it_may_lack,
          an_archive_is_not_continued_by_a_directory_that_was_put_back, the_time_of_the_last_backup_outlives_a_restart,
          the_rate_counts_bytes_and_not_files, what_a_disk_missed_while_it_was_away_is_archived_again,
-         a_gap_is_told_until_the_segments_before_it_are_removed, the_archive_of_a_new_node_begins_behind_its_snapshot]
+         a_gap_is_told_until_the_segments_before_it_are_removed, the_archive_of_a_new_node_begins_behind_its_snapshot,
+         a_long_archive_is_listed_in_little_memory]
