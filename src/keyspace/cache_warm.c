@@ -83,7 +83,7 @@ static bool store_may_fit(const struct cache *c)
 {
     struct kv_stats stats = {0};
     if (c->size_bytes > 0) /* a view's has none, and is made often */
-        kv_stats(c->kv, &stats, NULL);
+        kv_stats_at_once(c->kv, &stats);
     return stats.disk_bytes < WARM_BYTES_MAX(c);
 }
 

@@ -131,6 +131,15 @@ void kv_stats(struct kv *kv, struct kv_stats *stats, struct buf *text)
     kv->ops->stats(kv, stats, text);
 }
 
+void kv_stats_at_once(struct kv *kv, struct kv_stats *stats)
+{
+    *stats = (struct kv_stats){0};
+    if (kv->ops->stats_at_once != NULL)
+        kv->ops->stats_at_once(kv, stats);
+    else
+        kv->ops->stats(kv, stats, NULL);
+}
+
 struct kv_iterator *kv_iterate(struct kv *kv, struct kv_range range)
 {
     return kv->ops->iterate(kv, range, KV_WALK_PLAIN);

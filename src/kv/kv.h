@@ -185,5 +185,10 @@ struct kv_stats {
     bool background_error; /* a compaction or flush failed: the database accepts no more writes */
 };
 void kv_stats(struct kv *kv, struct kv_stats *stats, struct buf *text); /* text may be NULL */
+/* For a loop: kv_stats() looks each file up. With more than KV_STATS_FRESH_FILES, disk_bytes leaves
+ * out replaced files that readers still hold, and the memory of open files is that of the last
+ * kv_stats() or kv_drop_range(). */
+#define KV_STATS_FRESH_FILES 256
+void kv_stats_at_once(struct kv *kv, struct kv_stats *stats);
 
 #endif

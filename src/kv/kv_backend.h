@@ -30,6 +30,7 @@ struct kv_ops {
     enum status (*checkpoint)(struct kv *kv, const char *path, struct error *e);
     void (*resize_cache)(struct kv *kv, size_t bytes); /* NULL: it has none */
     void (*stats)(struct kv *kv, struct kv_stats *stats, struct buf *text);
+    void (*stats_at_once)(struct kv *kv, struct kv_stats *stats); /* NULL: .stats is */
 
     struct kv_iterator *(*iterate)(struct kv *kv, struct kv_range range, enum kv_walk how);
     bool (*first)(struct kv_iterator *i);

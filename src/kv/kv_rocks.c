@@ -499,6 +499,13 @@ static uint64_t count_files(struct kv_rocks *k)
     return count;
 }
 
+static uint64_t measure_readers(struct kv_rocks *k)
+{
+    const uint64_t bytes = rocks_property(k, "rocksdb.estimate-table-readers-mem");
+    atomic_store(&k->reader_bytes, bytes);
+    return bytes;
+}
+
 /* Each read looks into all newer files of level 0, so a peer would take quadratic time for a long
  * log. That they must be half of all files bounds how often a row is written. */
 static bool is_slow_to_read(struct kv_rocks *k)
@@ -552,6 +559,7 @@ static enum status rocks_drop_range(struct kv *kv, struct kv_range range, uint64
     rocks_starts_change_begin(&k->starts);
     const enum status status = drop_range(k, range, room, thoroughly, e);
     rocks_starts_change_end(&k->starts);
+    measure_readers(k);
     return status;
 }
 
@@ -607,19 +615,31 @@ static void rocks_resize_cache(struct kv *kv, size_t bytes)
     rocksdb_cache_set_capacity(rocks_of(kv)->cache, bytes);
 }
 
-static void rocks_stats(struct kv *kv, struct kv_stats *stats, struct buf *text)
+static void fill_stats(struct kv_rocks *k, uint64_t files_max, struct kv_stats *stats)
 {
-    struct kv_rocks *k = rocks_of(kv);
+    stats->files = count_files(k);
+    const bool is_exact = stats->files <= files_max;
+    const uint64_t reader_bytes = is_exact ? measure_readers(k) : atomic_load(&k->reader_bytes);
+    stats->disk_bytes = rocks_property(k, is_exact ? "rocksdb.total-sst-files-size"
+                                                   : "rocksdb.live-sst-files-size");
     stats->rows_estimate = rocks_property(k, "rocksdb.estimate-num-keys");
-    stats->disk_bytes = rocks_property(k, "rocksdb.total-sst-files-size");
-    stats->memory_bytes = rocks_property(k, "rocksdb.cur-size-all-mem-tables") +
-                          rocks_property(k, "rocksdb.estimate-table-readers-mem");
+    stats->memory_bytes = rocks_property(k, "rocksdb.cur-size-all-mem-tables") + reader_bytes;
     stats->cache_bytes = rocks_property(k, "rocksdb.block-cache-usage");
     stats->cache_bytes_max = rocks_property(k, "rocksdb.block-cache-capacity");
-    stats->files = count_files(k);
     stats->compactions_pending = rocks_property(k, "rocksdb.compaction-pending");
     stats->compactions_running = rocks_property(k, "rocksdb.num-running-compactions");
     stats->background_error = has_background_error(k);
+}
+
+static void rocks_stats_at_once(struct kv *kv, struct kv_stats *stats)
+{
+    fill_stats(rocks_of(kv), KV_STATS_FRESH_FILES, stats);
+}
+
+static void rocks_stats(struct kv *kv, struct kv_stats *stats, struct buf *text)
+{
+    struct kv_rocks *k = rocks_of(kv);
+    fill_stats(k, UINT64_MAX, stats);
     if (text == NULL)
         return;
     char *report = rocksdb_property_value(k->db, "rocksdb.stats");
@@ -646,6 +666,7 @@ static const struct kv_ops rocks_ops = {
     .give_back = rocks_give_back,
     .checkpoint = rocks_checkpoint,
     .stats = rocks_stats,
+    .stats_at_once = rocks_stats_at_once,
     .iterate = rocks_iterate,
     .first = rocks_first,
     .last = rocks_last,

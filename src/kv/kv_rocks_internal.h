@@ -39,6 +39,7 @@ struct kv_rocks {
     atomic_uint iterators;
     atomic_uint successes;                  /* batches and ingests */
     atomic_uint errors, successes_at_error; /* in the background, as they were told last */
+    atomic_uint_fast64_t reader_bytes;      /* of open tables, as they were measured last */
 };
 
 static inline struct kv_rocks *rocks_of(struct kv *kv)

@@ -417,14 +417,14 @@ enum status log_store_space(struct log_store *store, uint64_t *free_bytes, struc
 void log_store_stats(struct log_store *store, struct log_store_stats *stats)
 {
     struct kv_stats kv;
-    kv_stats(store->kv, &kv, NULL);
+    kv_stats_at_once(store->kv, &kv);
     *stats = (struct log_store_stats){
         .writes = disk_mark_get(store->mark), .disk_bytes = kv.disk_bytes, .files = kv.files};
 }
 
 void log_store_kv_stats(struct log_store *store, struct kv_stats *stats)
 {
-    kv_stats(store->kv, stats, NULL);
+    kv_stats_at_once(store->kv, stats);
 }
 
 static enum status open_files(struct log_store *store, const struct log_store_options *options,

@@ -630,5 +630,5 @@ uint64_t node_consensus_turned_us(struct node *n)
 void node_store_stats(struct node *n, struct node_store_stats *stats)
 {
     log_store_kv_stats(n->dir.log, &stats->log);
-    kv_stats(state_store_kv(n->dir.state), &stats->state, NULL);
+    kv_stats_at_once(state_store_kv(n->dir.state), &stats->state);
 }

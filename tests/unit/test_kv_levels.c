@@ -200,12 +200,35 @@ static void a_compaction_beside_a_snapshot_keeps_the_rows_of_the_first_flush(voi
     }
 }
 
+static void many_files_are_not_measured_for_a_loop(void **state)
+{
+    (void)state;
+    struct place place;
+    struct kv_stats few, at_once, measured;
+    struct kv *kv = open_filled(&place, 0);
+    overwrite_both(kv, 0, 1);
+    kv_stats_at_once(kv, &few);
+    for (unsigned file = 1; file <= KV_STATS_FRESH_FILES; file++)
+        overwrite_both(kv, 2 * file, 2 * file + 1);
+    kv_stats_at_once(kv, &at_once);
+    kv_stats(kv, &measured, NULL);
+    assert_int_equal(at_once.files, KV_STATS_FRESH_FILES + 1);
+    assert_int_equal(at_once.disk_bytes, measured.disk_bytes);
+    assert_int_equal(at_once.memory_bytes, few.memory_bytes);
+    assert_true(measured.memory_bytes > few.memory_bytes);
+    kv_stats_at_once(kv, &at_once);
+    assert_int_equal(at_once.memory_bytes, measured.memory_bytes);
+    kv_close(kv);
+    place_close(&place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(level_0_is_compacted_with_all_files_between_its_keys),
         cmocka_unit_test(a_flush_above_empty_levels_makes_no_compaction_of_the_whole_state),
         cmocka_unit_test(a_compaction_beside_a_snapshot_keeps_the_rows_of_the_first_flush),
+        cmocka_unit_test(many_files_are_not_measured_for_a_loop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
