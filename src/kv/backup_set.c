@@ -183,6 +183,15 @@ static int by_number(const void *a, const void *b)
     return (one > other) - (one < other);
 }
 
+/* 0: the name is not that of a backup. */
+static uint64_t number_named(const char *name)
+{
+    char again[BACKUP_NUMBER_SIZE];
+    const uint64_t number = strtoull(name, NULL, 10);
+    snprintf(again, sizeof(again), "%06" PRIu64, number);
+    return number < UINT32_MAX && strcmp(name, again) == 0 ? number : 0;
+}
+
 enum status backup_list(struct disk *disk, const char *dir, struct buf *numbers, struct error *e)
 {
     struct buf names = {0};
@@ -194,9 +203,8 @@ enum status backup_list(struct disk *disk, const char *dir, struct buf *numbers,
     if (status == STATUS_OK)
         status = disk_list(disk, dir, &names, e);
     for (const char *name = NULL; status == STATUS_OK && disk_next_name(&names, &name);) {
-        char *rest;
-        const uint64_t number = strtoull(name, &rest, 10);
-        if (*rest == '\0' && number > 0 && number < UINT32_MAX && strlen(name) >= 6)
+        const uint64_t number = number_named(name);
+        if (number > 0)
             status = add_if_whole(disk, dir, number, numbers, e);
     }
     buf_clear(&names);
@@ -205,18 +213,32 @@ enum status backup_list(struct disk *disk, const char *dir, struct buf *numbers,
     return status;
 }
 
+static void keep_highest(void *context, const char *name)
+{
+    uint64_t *highest = context;
+    *highest = MAX(*highest, number_named(name));
+}
+
+enum status backup_highest_number(struct disk *disk, const char *dir, uint64_t *highest,
+                                  struct error *e)
+{
+    *highest = 0;
+    return disk_visit(disk, dir, keep_highest, highest, e);
+}
+
 enum status backup_check_newest(struct disk *disk, const char *dir, const struct buf *numbers,
                                 struct error *e)
 {
     char path[DISK_PATH_MAX];
-    uint64_t last, size;
+    uint64_t last, highest;
     bool is_whole = false; /* made since the listing */
     if (numbers->size == 0)
         return STATUS_OK;
     memcpy(&last, buf_data(numbers) + numbers->size - sizeof(last), sizeof(last));
-    enum status status = backup_path(dir, last + 1, path, e);
-    if (status == STATUS_OK)
-        status = disk_size(disk, path, &size, e);
+    enum status status = backup_highest_number(disk, dir, &highest, e);
+    if (status != STATUS_OK || highest <= last)
+        return status;
+    status = backup_path(dir, highest, path, e);
     if (status == STATUS_OK)
         status = disk_exists(disk, path, "MANIFEST", &is_whole, e);
     if (status == STATUS_OK && !is_whole)
@@ -224,7 +246,7 @@ enum status backup_check_newest(struct disk *disk, const char *dir, const struct
                     "%.200s has no MANIFEST: it was copied or removed in part. "
                     "Complete it, remove it, or name an older backup",
                     path);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    return status;
 }
 
 enum status backup_refuse_as_node(struct disk *disk, const char *dir, struct error *e)

@@ -55,7 +55,10 @@ const struct backup_file *backup_manifest_find(const struct backup_manifest *m, 
  * no series. */
 enum status backup_list(struct disk *disk, const char *dir, struct buf *numbers,
                         struct error *e) MUST_CHECK;
-/* CORRUPT: the directory that follows the last of these numbers is there, but not whole. */
+/* Of all numbered directories, whole or not; 0: there is none. */
+enum status backup_highest_number(struct disk *disk, const char *dir, uint64_t *highest,
+                                  struct error *e) MUST_CHECK;
+/* CORRUPT: the directory with the highest number lies behind these, and is not whole. */
 enum status backup_check_newest(struct disk *disk, const char *dir, const struct buf *numbers,
                                 struct error *e) MUST_CHECK;
 enum status backup_path(const char *dir, uint64_t number, char path[static DISK_PATH_MAX],

@@ -278,13 +278,10 @@ enum status backup_log_file(struct backup_writer *w, const char *name, struct by
 static enum status find_free_number(struct backup_writer *w, char path[static DISK_PATH_MAX],
                                     struct error *e)
 {
-    struct buf names = {0};
-    enum status status;
-    while ((status = backup_path(w->dir, w->number, path, e)) == STATUS_OK &&
-           (status = disk_list(w->disk, path, &names, e)) == STATUS_OK)
-        w->number++;
-    buf_clear(&names);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    uint64_t highest;
+    const enum status status = backup_highest_number(w->disk, w->dir, &highest, e);
+    w->number = MAX(w->number, highest + 1);
+    return status == STATUS_OK ? backup_path(w->dir, w->number, path, e) : status;
 }
 
 /* Who prunes a series by age must not find its file older than the newest backup. */

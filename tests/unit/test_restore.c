@@ -381,6 +381,26 @@ static void a_copy_that_ends_within_the_newest_backup_is_told(void **state)
     place_close(&s.place);
 }
 
+static void a_copy_that_ends_behind_a_removed_backup_is_told(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    struct scene s;
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    make_backup(&s);
+    make_backup(&s);
+    MUST(disk_remove(s.place.disk, path_of(&s, "series/000002"), error));
+    assert_int_equal(unlink(path_of(&s, "series/000003/MANIFEST")), 0);
+    assert_int_not_equal(verify(&s, "series"), 0);
+    says(&s, "000003 has no MANIFEST");
+    assert_int_not_equal(restore(&s, "a", ""), 0);
+    says(&s, "000003 has no MANIFEST");
+    make_backup(&s);
+    assert_int_equal(verify(&s, "series"), 0);
+    assert_int_equal(restore(&s, "a", ""), 0);
+    place_close(&s.place);
+}
+
 static void a_time_has_any_zone_and_a_day_that_exists(void **state)
 {
     (void)state;
@@ -432,6 +452,7 @@ int main(void)
         cmocka_unit_test(a_true_copy_of_a_damaged_state_is_not_sound),
         cmocka_unit_test(damage_is_named_in_each_backup_that_has_it),
         cmocka_unit_test(a_copy_that_ends_within_the_newest_backup_is_told),
+        cmocka_unit_test(a_copy_that_ends_behind_a_removed_backup_is_told),
         cmocka_unit_test(a_time_has_any_zone_and_a_day_that_exists),
         cmocka_unit_test(a_copy_without_empty_directories_is_restored),
     };
