@@ -184,6 +184,14 @@ static enum status write_secret(struct new_dir *d, struct error *e)
     return status;
 }
 
+/* Else the first look makes it, perhaps as root behind the chown: the node could not open it. */
+static enum status make_lock_file(struct new_dir *d, struct error *e)
+{
+    char path[DISK_PATH_MAX];
+    const enum status status = disk_join(path, d->is_there ? d->dir : d->part, "LOCK", e);
+    return status == STATUS_OK ? disk_write(d->disk, path, 0, BYTES_NONE, e) : status;
+}
+
 /* A directory that is a mount point can be neither replaced nor filled by one rename. The log goes
  * in last, behind its mark: a node whose log is missing, but has a mark, does not start. */
 static enum status move_in(struct new_dir *d, struct error *e)
@@ -210,6 +218,8 @@ enum status new_dir_commit(struct new_dir *d, uint64_t clock_ms, struct error *e
     d->log = NULL;
     if (status == STATUS_OK)
         status = write_secret(d, e);
+    if (status == STATUS_OK)
+        status = make_lock_file(d, e);
     if (status == STATUS_OK)
         status = d->is_there ? move_in(d, e) : disk_rename(d->disk, d->part, d->dir, e);
     d->has_part = status != STATUS_OK;

@@ -401,6 +401,21 @@ static void a_copy_that_ends_behind_a_removed_backup_is_told(void **state)
     place_close(&s.place);
 }
 
+/* One that root's look made behind the chown would keep the node out. */
+static void a_restored_directory_has_its_lock(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    struct scene s;
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    assert_int_equal(restore(&s, "new", ""), 0);
+    assert_int_equal(access(path_of(&s, "new/LOCK"), F_OK), 0);
+    MUST(disk_make_dir(s.place.disk, path_of(&s, "empty"), error));
+    assert_int_equal(restore(&s, "empty", ""), 0);
+    assert_int_equal(access(path_of(&s, "empty/LOCK"), F_OK), 0);
+    place_close(&s.place);
+}
+
 static void a_time_has_any_zone_and_a_day_that_exists(void **state)
 {
     (void)state;
@@ -453,6 +468,7 @@ int main(void)
         cmocka_unit_test(damage_is_named_in_each_backup_that_has_it),
         cmocka_unit_test(a_copy_that_ends_within_the_newest_backup_is_told),
         cmocka_unit_test(a_copy_that_ends_behind_a_removed_backup_is_told),
+        cmocka_unit_test(a_restored_directory_has_its_lock),
         cmocka_unit_test(a_time_has_any_zone_and_a_day_that_exists),
         cmocka_unit_test(a_copy_without_empty_directories_is_restored),
     };
