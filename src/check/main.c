@@ -138,12 +138,21 @@ static const char *parse(int argc, char **argv, struct arguments *a)
     return NULL;
 }
 
+/* Of a command whose output is all that it does. */
+static int end_output(int result)
+{
+    if (fflush(stdout) == 0 && !ferror(stdout))
+        return result;
+    fputs("avow-check: the output is not complete: it cannot be written\n", stderr);
+    return 1;
+}
+
 static int run(struct node_dir *n, const char *command, const struct arguments *a)
 {
     if (strcmp(command, "info") == 0)
-        return check_info(n);
+        return end_output(check_info(n));
     if (strcmp(command, "log") == 0)
-        return check_log(n, &a->log);
+        return end_output(check_log(n, &a->log));
     if (strcmp(command, "verify") == 0)
         return check_verify(n);
     if (strcmp(command, "skip") == 0)
@@ -253,7 +262,7 @@ int main(int argc, char **argv)
     if (wrong != NULL)
         return usage_error(wrong);
     if (a.log.archive != NULL)
-        return check_log_of_backup(argv[2], &a.log);
+        return end_output(check_log_of_backup(argv[2], &a.log));
     const bool is_recover = strcmp(argv[1], "recover") == 0;
     if (is_recover && !a.new_cluster)
         return usage_error("recover makes a new cluster: say so with --new-cluster");

@@ -416,6 +416,24 @@ static void a_restored_directory_has_its_lock(void **state)
     place_close(&s.place);
 }
 
+static void a_listing_that_cannot_be_written_fails(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    static const char *const looks[] = {"info a", "log a --json", "log series --archive archive"};
+    struct scene s;
+    char command[2 * DISK_PATH_MAX];
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    assert_int_equal(restore(&s, "a", ""), 0);
+    for (size_t i = 0; i < ARRAY_COUNT(looks); i++) {
+        snprintf(command, sizeof(command), "cd '%s' && \"$OLDPWD\"/avow-check %s 2>&1 >/dev/full",
+                 s.root, looks[i]);
+        assert_int_not_equal(run(&s, command), 0);
+        says(&s, "the output is not complete");
+    }
+    place_close(&s.place);
+}
+
 static void a_time_has_any_zone_and_a_day_that_exists(void **state)
 {
     (void)state;
@@ -469,6 +487,7 @@ int main(void)
         cmocka_unit_test(a_copy_that_ends_within_the_newest_backup_is_told),
         cmocka_unit_test(a_copy_that_ends_behind_a_removed_backup_is_told),
         cmocka_unit_test(a_restored_directory_has_its_lock),
+        cmocka_unit_test(a_listing_that_cannot_be_written_fails),
         cmocka_unit_test(a_time_has_any_zone_and_a_day_that_exists),
         cmocka_unit_test(a_copy_without_empty_directories_is_restored),
     };
