@@ -283,17 +283,26 @@ static bool is_refused(struct bytes name)
 }
 
 /* However the argument is written: as text or in base64. */
-static bool has_word(struct json_object *argv, const char *word)
+static bool is_word(struct json_object *argv, size_t i, const char *word)
 {
     struct buf arg = {0};
-    bool found = false;
-    for (size_t i = 1; i < json_object_array_length(argv) && !found; i++) {
-        buf_reset(&arg);
-        found = json_get_bytes(json_object_array_get_idx(argv, i), &arg) &&
-                bytes_equal_nocase_string(buf_bytes(&arg), word);
-    }
+    const bool is = i < json_object_array_length(argv) &&
+                    json_get_bytes(json_object_array_get_idx(argv, i), &arg) &&
+                    bytes_equal_nocase_string(buf_bytes(&arg), word);
     buf_clear(&arg);
-    return found;
+    return is;
+}
+
+/* Streams, groups and consumers may have any name. */
+static bool has_block_option(struct json_object *argv)
+{
+    for (size_t i = 1; i < json_object_array_length(argv) && !is_word(argv, i, "streams"); i++) {
+        if (is_word(argv, i, "block"))
+            return true;
+        if (is_word(argv, i, "group"))
+            i += 2;
+    }
+    return false;
 }
 
 /* NULL: it may go. name: the command's own. */
@@ -303,9 +312,10 @@ static const char *why_refused_by_name(struct bytes name, struct json_object *ar
         return "this command needs a connection that stays (it blocks, listens, or changes the "
                "session): use redis-cli; the database is \"db\"";
     if ((bytes_equal_nocase_string(name, "xread") ||
-         bytes_equal_nocase_string(name, "xreadgroup")) && has_word(argv, "block"))
+         bytes_equal_nocase_string(name, "xreadgroup")) &&
+        has_block_option(argv))
         return "BLOCK is not possible here: use redis-cli";
-    if (bytes_equal_nocase_string(name, "client") && has_word(argv, "reply"))
+    if (bytes_equal_nocase_string(name, "client") && is_word(argv, 1, "reply"))
         return "CLIENT REPLY has no meaning here";
     return NULL;
 }

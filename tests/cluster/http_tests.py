@@ -767,7 +767,10 @@ def commands_that_need_a_connection_are_refused_by_name():
         api(node, "/api/command", {"argv": ["XREAD", {"base64": "QkxPQ0s="}, "0", "STREAMS", "s", "$"]}, want=400)
         api(node, "/api/command", {"argv": ["CLIENT", "REPLY", "OFF"]}, want=400)
         api(node, "/api/command", {"argv": [{"base64": "Y2xpZW50"}, {"base64": "cmVwbHk="}, "OFF"]}, want=400)
-        assert command(node, "XREAD", "STREAMS", "s", "0")["type"] == "nil"
+        api(node, "/api/command", {"argv": "XREADGROUP GROUP streams c BLOCK 0 STREAMS s >".split()}, want=400)
+        assert command(node, "XREAD", "STREAMS", "block", "0")["type"] == "nil"
+        assert "NOGROUP" in command(node, *"XREADGROUP GROUP block block STREAMS s >".split())["value"]
+        assert command(node, "CLIENT", "SETNAME", "reply")["value"] == "OK"
         for body in [b"", b"{", b"[]", b"{}", b"null", b'{"argv":[]}', b'{"argv":"GET"}', b'{"argv":[1]}',
                      b'{"argv":["GET",{"base64":"!"}]}', b'{"argv":["GET","k"],"db":-1}', b'{"argv":["GET","k"],"db":"0"}',
                      b'{"argv":["GET","k"],"db":99}', b'{"argv":["GET","k"]} x', b'{"argv":' + b"[" * 5000 + b"]" * 5000 + b"}",
