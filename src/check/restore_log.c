@@ -3,8 +3,10 @@
 
 #include "check/restore_log.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/panic.h"
 
@@ -21,6 +23,16 @@ enum status restore_log_open(struct restore_log *l, const char *dir, struct erro
     return status;
 }
 
+/* A file such as node-1.tar.gz is passed over, but named: it may hold entries that are wanted. */
+static enum status open_node(struct restore_log *l, const char *path, struct error *e)
+{
+    struct stat about;
+    if (stat(path, &about) != 0 || S_ISDIR(about.st_mode))
+        return restore_log_open(l, path, e);
+    fprintf(stderr, "avow-check: %s is not a directory, and is not read\n", path);
+    return STATUS_OK;
+}
+
 enum status restore_log_archive(struct restore_log *l, const char *dir, struct error *e)
 {
     struct buf names = {0};
@@ -34,7 +46,7 @@ enum status restore_log_archive(struct restore_log *l, const char *dir, struct e
             continue;
         status = disk_join(path, dir, name, e);
         if (status == STATUS_OK)
-            status = restore_log_open(l, path, e);
+            status = open_node(l, path, e);
     }
     buf_clear(&names);
     if (status != STATUS_OK)

@@ -471,6 +471,27 @@ static void a_copy_without_empty_directories_is_restored(void **state)
     place_close(&s.place);
 }
 
+static void files_that_others_left_stop_no_restore(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    static const char *const strays[] = {
+        "archive/node-1.tar.gz", "archive/node-2",       "archive/._node-1",
+        "series/.DS_Store",      "series/000001.tar.gz", "series/000001/state/._000004.log"};
+    struct scene s;
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    for (size_t i = 0; i < ARRAY_COUNT(strays); i++)
+        MUST(disk_write(s.place.disk, path_of(&s, strays[i]), 0, BYTES("stray"), error));
+    assert_int_equal(verify(&s, "series"), 0);
+    assert_int_equal(restore(&s, "a", ""), 0);
+    says(&s, "node-1.tar.gz is not a directory");
+    says(&s, "entries up to 11,");
+    assert_int_equal(symlink("on a disk that is not mounted", path_of(&s, "archive/node-3")), 0);
+    assert_int_not_equal(restore(&s, "b", ""), 0);
+    says(&s, "node-3: No such file");
+    place_close(&s.place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -490,6 +511,7 @@ int main(void)
         cmocka_unit_test(a_listing_that_cannot_be_written_fails),
         cmocka_unit_test(a_time_has_any_zone_and_a_day_that_exists),
         cmocka_unit_test(a_copy_without_empty_directories_is_restored),
+        cmocka_unit_test(files_that_others_left_stop_no_restore),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
