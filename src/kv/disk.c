@@ -185,6 +185,12 @@ enum status disk_mark_open(struct disk *d, const char *path, struct disk_mark **
     return d->ops->mark_open(d, path, mark, e);
 }
 
+enum status disk_mark_read(struct disk *d, const char *path, uint64_t *value, struct error *e)
+{
+    *value = 0;
+    return d->ops->mark_read(d, path, value, e);
+}
+
 /* Atomic, so that a reader in another thread never sees half a number. */
 uint64_t disk_mark_get(const struct disk_mark *mark)
 {

@@ -104,10 +104,13 @@ enum status disk_mark_open(struct disk *d, const char *path, struct disk_mark **
 uint64_t disk_mark_get(const struct disk_mark *mark);
 void disk_mark_set(struct disk_mark *mark, uint64_t value);
 void disk_mark_close(struct disk_mark *mark); /* NULL is fine */
+/* What disk_mark_open() would find, without making or changing a file. */
+enum status disk_mark_read(struct disk *d, const char *path, uint64_t *value,
+                           struct error *e) MUST_CHECK;
 
 /* Takes dir/LOCK for this process (real file system only). STATUS_LOCKED, with directory and
  * process id in the text, while another process has it. The kernel gives it back when the process
- * ends. */
+ * ends. A symbolic link of that name is refused. */
 struct disk_lock;
 enum status disk_lock(const char *dir, struct disk_lock **lock, struct error *e) MUST_CHECK;
 void disk_unlock(struct disk_lock *lock);

@@ -246,18 +246,18 @@ static enum status real_space(struct disk *d, const char *path, uint64_t *free_b
 }
 
 /* The system makes a failing disk read-only, and avow-check is needed just then. */
-static int open_or_create(const char *path, bool *is_writable)
+static int open_or_create(const char *path, int flags, bool *is_writable)
 {
-    const int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+    const int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | flags, 0640);
     *is_writable = fd >= 0;
-    return fd < 0 && errno == EROFS ? open(path, O_RDONLY | O_CLOEXEC) : fd;
+    return fd < 0 && errno == EROFS ? open(path, O_RDONLY | O_CLOEXEC | flags) : fd;
 }
 
 static enum status real_mark_open(struct disk *d, const char *path, struct disk_mark **mark,
                                   struct error *e)
 {
     bool is_writable;
-    const int fd = open_or_create(path, &is_writable);
+    const int fd = open_or_create(path, 0, &is_writable);
     if (fd < 0)
         return system_failed(e, "open", path);
     uint64_t word = 0;
@@ -279,6 +279,17 @@ static enum status real_mark_open(struct disk *d, const char *path, struct disk_
     **mark = (struct disk_mark){.disk = d, .word = xmalloc(sizeof(word)), .fd = fd};
     *(*mark)->word = word;
     return STATUS_OK;
+}
+
+static enum status real_mark_read(struct disk *d, const char *path, uint64_t *value,
+                                  struct error *e)
+{
+    struct buf bytes = {0};
+    const enum status status = real_read(d, path, (struct disk_span){0, sizeof(*value)}, &bytes, e);
+    if (bytes.size > 0)
+        memcpy(value, buf_data(&bytes), bytes.size);
+    buf_clear(&bytes);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
 static void real_mark_close(struct disk_mark *mark)
@@ -311,7 +322,9 @@ enum status disk_lock(const char *dir, struct disk_lock **lock, struct error *e)
     if (status != STATUS_OK)
         return status;
     bool is_writable;
-    const int fd = open_or_create(path, &is_writable);
+    const int fd = open_or_create(path, O_NOFOLLOW, &is_writable);
+    if (fd < 0 && errno == ELOOP) /* root would overwrite whatever the node's user points it at */
+        return fail(e, STATUS_IO, "%.200s is a symbolic link: remove it", path);
     if (fd < 0)
         return system_failed(e, "open", path);
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
@@ -358,6 +371,7 @@ struct disk *disk_real(void)
         .resolve = real_resolve,
         .space = real_space,
         .mark_open = real_mark_open,
+        .mark_read = real_mark_read,
         .mark_close = real_mark_close,
     };
     static struct disk disk = {.ops = &ops};

@@ -74,6 +74,7 @@ struct disk_ops {
     enum status (*space)(struct disk *d, const char *path, uint64_t *free_bytes, struct error *e);
     enum status (*mark_open)(struct disk *d, const char *path, struct disk_mark **mark,
                              struct error *e);
+    enum status (*mark_read)(struct disk *d, const char *path, uint64_t *value, struct error *e);
     void (*mark_close)(struct disk_mark *mark);
 };
 

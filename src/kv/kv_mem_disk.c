@@ -502,6 +502,17 @@ static enum status mem_mark_open(struct disk *d, const char *path, struct disk_m
     return STATUS_OK;
 }
 
+static enum status mem_mark_read(struct disk *d, const char *path, uint64_t *value, struct error *e)
+{
+    struct kv_mem_disk *m = mem_of(d);
+    bool done;
+    const enum status status = mem_operation(m, MEM_READS, path, &done, e);
+    const struct mem_entry *entry = done ? mem_find(m, path) : NULL;
+    if (entry != NULL)
+        *value = entry->word;
+    return status;
+}
+
 static void mem_mark_close(struct disk_mark *mark)
 {
     free(mark);
@@ -523,5 +534,6 @@ static const struct disk_ops mem_disk_ops = {
     .resolve = mem_resolve,
     .space = mem_space,
     .mark_open = mem_mark_open,
+    .mark_read = mem_mark_read,
     .mark_close = mem_mark_close,
 };

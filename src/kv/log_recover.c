@@ -209,7 +209,7 @@ static enum status recover_tables(struct log_store *store, struct log_recovered 
 /* Every write leaves a number row, so without one nothing was ever written. */
 static enum status recover_number(struct log_store *store, struct buf *value, struct error *e)
 {
-    const uint64_t mark = store->unchecked ? 0 : disk_mark_get(store->mark);
+    const uint64_t mark = store->found_mark;
     const enum status status = get_row(store, log_key(LOG_GROUP_STORE, LOG_NUMBER, 0), 9, value, e);
     if (status == STATUS_OK) {
         const uint8_t format = buf_data(value)[0];

@@ -418,8 +418,9 @@ void log_store_stats(struct log_store *store, struct log_store_stats *stats)
 {
     struct kv_stats kv;
     kv_stats_at_once(store->kv, &kv);
+    const uint64_t writes = store->mark != NULL ? disk_mark_get(store->mark) : store->found_mark;
     *stats = (struct log_store_stats){
-        .writes = disk_mark_get(store->mark), .disk_bytes = kv.disk_bytes, .files = kv.files};
+        .writes = writes, .disk_bytes = kv.disk_bytes, .files = kv.files};
 }
 
 void log_store_kv_stats(struct log_store *store, struct kv_stats *stats)
@@ -452,8 +453,14 @@ static enum status open_files(struct log_store *store, const struct log_store_op
         return fail(e, status, "%s: there is no node's log here", options->dir);
     if (status != STATUS_OK)
         return fail(e, status, "%s", cause.text);
-    return options->unchecked ? STATUS_OK
-                              : disk_mark_open(options->disk, mark_path, &store->mark, e);
+    if (options->unchecked)
+        return STATUS_OK;
+    if (options->read_only)
+        return disk_mark_read(options->disk, mark_path, &store->found_mark, e);
+    status = disk_mark_open(options->disk, mark_path, &store->mark, e);
+    if (status == STATUS_OK)
+        store->found_mark = disk_mark_get(store->mark);
+    return status;
 }
 
 enum status log_store_open(const struct log_store_options *options, struct log_store **store,

@@ -14,7 +14,8 @@
 struct log_store {
     struct disk *disk;
     struct kv *kv;
-    struct disk_mark *mark;
+    struct disk_mark *mark; /* NULL: read-only */
+    uint64_t found_mark;    /* at the opening; 0 if unchecked */
     char path[DISK_PATH_MAX]; /* of the database */
     bool unchecked;           /* see log_store_options */
     bool failed;              /* a write failed: nothing more is written */

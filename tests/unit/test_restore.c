@@ -492,6 +492,45 @@ static void files_that_others_left_stop_no_restore(void **state)
     place_close(&s.place);
 }
 
+/* Root looks at directories that the node's user can change. */
+static void a_link_named_lock_is_refused(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    struct scene s;
+    uint64_t size;
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    assert_int_equal(restore(&s, "a", ""), 0);
+    MUST(disk_write(s.place.disk, path_of(&s, "other"), 0, BYTES("twenty bytes of text"), error));
+    assert_int_equal(unlink(path_of(&s, "a/LOCK")), 0);
+    assert_int_equal(symlink("../other", path_of(&s, "a/LOCK")), 0);
+    assert_int_not_equal(verify(&s, "a"), 0);
+    says(&s, "LOCK is a symbolic link");
+    MUST(disk_size(s.place.disk, path_of(&s, "other"), &size, error));
+    assert_int_equal(size, 20);
+    place_close(&s.place);
+}
+
+static void a_look_makes_no_mark(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    struct scene s;
+    uint64_t size;
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    assert_int_equal(restore(&s, "a", ""), 0);
+    assert_int_equal(unlink(path_of(&s, "a/log.mark")), 0);
+    assert_int_equal(symlink("../other", path_of(&s, "a/log.mark")), 0);
+    assert_int_equal(verify(&s, "a"), 0);
+    assert_int_equal(access(path_of(&s, "other"), F_OK), -1);
+    MUST(disk_write(s.place.disk, path_of(&s, "other"), 0, BYTES("\x7f"), error));
+    assert_int_not_equal(verify(&s, "a"), 0);
+    says(&s, "log.mark says that write");
+    MUST(disk_size(s.place.disk, path_of(&s, "other"), &size, error));
+    assert_int_equal(size, 1);
+    place_close(&s.place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -512,6 +551,8 @@ int main(void)
         cmocka_unit_test(a_time_has_any_zone_and_a_day_that_exists),
         cmocka_unit_test(a_copy_without_empty_directories_is_restored),
         cmocka_unit_test(files_that_others_left_stop_no_restore),
+        cmocka_unit_test(a_link_named_lock_is_refused),
+        cmocka_unit_test(a_look_makes_no_mark),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
