@@ -76,7 +76,7 @@ static enum status open_series(struct backup_writer *w, struct buf *numbers, str
     if (status == STATUS_OK)
         status = disk_list(w->disk, w->dir, &names, e);
     const bool is_empty = /* a kill may have interrupted the disk_replace() below */
-        names.size == 0 || bytes_equal(buf_bytes(&names), BYTES("SERIES.tmp\0"));
+        names.size == 0 || bytes_equal(buf_bytes(&names), BYTES("SERIES" DISK_TEMP_SUFFIX "\0"));
     buf_clear(&names);
     if (status == STATUS_OK && !is_empty)
         return fail(e, STATUS_INVALID, "%.100s is neither empty nor a series of backups", w->dir);

@@ -72,7 +72,9 @@ enum status disk_write(struct disk *d, const char *path, uint64_t offset, struct
 enum status disk_sync(struct disk *d, const char *path, struct error *e) MUST_CHECK;
 
 /* The file holds data, whole and durable, or what it held before, whatever happens (temp file,
- * fsync, rename, fsync of the directory). */
+ * fsync, rename, fsync of the directory). A kill may leave the temp file, until the same path is
+ * replaced again. */
+#define DISK_TEMP_SUFFIX ".tmp"
 enum status disk_replace(struct disk *d, const char *path, struct bytes data,
                          struct error *e) MUST_CHECK;
 

@@ -193,7 +193,7 @@ static enum status real_replace(struct disk *d, const char *path, struct bytes d
                                 struct error *e)
 {
     char temp[DISK_PATH_MAX];
-    const int size = snprintf(temp, sizeof(temp), "%s.tmp", path);
+    const int size = snprintf(temp, sizeof(temp), "%s" DISK_TEMP_SUFFIX, path);
     if (size < 0 || size >= DISK_PATH_MAX)
         return fail(e, STATUS_INVALID, "the path %.100s... is too long", path);
     const int fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);

@@ -143,6 +143,33 @@ void segment_names_clear(struct segment_names *list)
     *list = (struct segment_names){0};
 }
 
+struct sweep {
+    uint64_t cluster;
+    struct buf names; /* as disk_list() gives them */
+};
+
+static void add_if_unfinished(void *context, const char *text)
+{
+    struct sweep *s = context;
+    struct segment_name name;
+    char final[SEGMENT_NAME_SIZE];
+    if (!string_has_suffix(text, DISK_TEMP_SUFFIX))
+        return;
+    snprintf(final, sizeof(final), "%.*s", (int)(strlen(text) - strlen(DISK_TEMP_SUFFIX)), text);
+    if (segment_name_parse(final, &name) && name.cluster == s->cluster)
+        buf_append(&s->names, text, strlen(text) + 1);
+}
+
+enum status segment_sweep(struct disk *disk, const char *dir, uint64_t cluster, struct error *e)
+{
+    struct sweep s = {.cluster = cluster};
+    enum status status = disk_visit(disk, dir, add_if_unfinished, &s, e);
+    for (const char *name = NULL; status == STATUS_OK && disk_next_name(&s.names, &name);)
+        status = disk_remove_in(disk, dir, name, e);
+    buf_clear(&s.names);
+    return status;
+}
+
 /* --- reading ---------------------------------------------------------------------------------- */
 
 static bool decode_entry(struct reader *r, uint64_t index, struct segment_entry *to)

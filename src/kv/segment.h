@@ -49,6 +49,10 @@ struct segment_names {
 enum status segment_list(struct disk *disk, const char *dir, uint64_t cluster,
                          struct segment_names *list, struct error *e) MUST_CHECK;
 void segment_names_clear(struct segment_names *list);
+/* Removes what kills have left of the cluster's unfinished segments. None may be written to dir
+ * meanwhile. */
+enum status segment_sweep(struct disk *disk, const char *dir, uint64_t cluster,
+                          struct error *e) MUST_CHECK;
 
 struct segment_entry {
     struct log_entry entry; /* the payload lies in memory */

@@ -37,6 +37,10 @@ static void look_work(struct job *job)
         a->status = disk_make_dir(a->task.disk, a->task.dir, &a->error);
     if (a->status == STATUS_OK)
         list_work(job);
+    struct error e; /* a disk on which nothing can be removed may still take segments */
+    if (a->status == STATUS_OK &&
+        segment_sweep(a->task.disk, a->task.dir, a->task.cluster, &e) != STATUS_OK)
+        log_warn("consensus", "an unfinished segment stays", "error=\"%s\"", e.text);
 }
 
 /* One that the look found, and that has the next entry. false: none that can still be read. */

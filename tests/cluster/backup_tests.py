@@ -704,6 +704,32 @@ def the_archive_of_a_new_node_begins_behind_its_snapshot() -> None:
         assert b"archive" not in new.call("RAFT", "DOCTOR")
 
 
+def a_segment_that_a_kill_left_unfinished_is_removed() -> None:
+    with Cluster(1, namespaces=False, options=["--archive-interval", "1"]) as cluster:
+        node, archive = cluster.nodes[0], cluster.directory + "/archive"
+        cluster.options += ["--archive-dir", archive]
+        disk, folder = shim.BadDisk(node, directory=archive), archive + "/node-1/"
+
+        def unfinished():
+            return {name for name in os.listdir(folder) if name.endswith(".tmp")}
+
+        cluster.form()
+        write_and_archive(node, "SET", "key", "first")
+        disk.set(shim.HANG, shim.WRITE)
+        node.call("SET", "key", "second")
+        wait_for("no segment is begun", unfinished)
+        node.call("SET", "key", "third")  # so the segment gets another name next time
+        node.kill()
+        disk.heal()
+        others = {"notes.tmp", "%016x-%020d-%020d.segment.tmp" % (1, 1, 1)}  # another cluster's node may be writing
+        for name in others:
+            os.mknod(folder + name)
+        node.start()
+        cluster.wait_writable()
+        write_and_archive(node, "SET", "key", "fourth")
+        assert unfinished() == others, unfinished()
+
+
 def a_long_archive_is_listed_in_little_memory() -> None:
     """Of a month at the default interval."""
     with Cluster(1, namespaces=False, steady_disk=True) as cluster:
@@ -730,4 +756,4 @@ TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_bac
          an_archive_is_not_continued_by_a_directory_that_was_put_back, the_time_of_the_last_backup_outlives_a_restart,
          the_rate_counts_bytes_and_not_files, what_a_disk_missed_while_it_was_away_is_archived_again,
          a_gap_is_told_until_the_segments_before_it_are_removed, the_archive_of_a_new_node_begins_behind_its_snapshot,
-         a_long_archive_is_listed_in_little_memory]
+         a_segment_that_a_kill_left_unfinished_is_removed, a_long_archive_is_listed_in_little_memory]
