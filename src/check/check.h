@@ -96,7 +96,8 @@ int check_log_of_backup(const char *backup, const struct log_options *options);
 /* Whether path is a backup or a series: then verify means that. */
 enum backup_kind { BACKUP_NONE, BACKUP_ONE, BACKUP_SERIES };
 enum status backup_kind_of(const char *path, enum backup_kind *kind, struct error *e) MUST_CHECK;
-int check_verify_backup(const char *path, enum backup_kind kind);
+/* archive: NULL, or an archive-dir that is verified with it. */
+int check_verify_backup(const char *path, enum backup_kind kind, const char *archive);
 /* "2026-11-29T01:02:03.004Z". */
 void print_time_of(uint64_t ms);
 

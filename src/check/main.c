@@ -28,6 +28,8 @@ static const char help[] =
     "                                                those behind a backup, to find a point\n"
     "       avow-check verify DIR                    reads everything, every checksum; DIR may\n"
     "                                                be a backup, or a series of them\n"
+    "       avow-check verify BACKUP --archive A     also every segment of the archive, and that\n"
+    "                                                no entry behind the backup is missing\n"
     "       avow-check recover DIR --new-cluster [--yes]\n"
     "                                                the majority is lost for good: makes a new\n"
     "                                                cluster of this node, tells what is lost\n"
@@ -109,6 +111,7 @@ struct arguments {
 static const char *parse(int argc, char **argv, struct arguments *a)
 {
     const bool is_skip = strcmp(argv[1], "skip") == 0;
+    const bool takes_archive = strcmp(argv[1], "log") == 0 || strcmp(argv[1], "verify") == 0;
     a->log.count = UINT64_MAX;
     if (is_skip && (argc < 4 || !parse_number(argv[3], &a->index) || a->index == 0))
         return "skip takes the number of an entry";
@@ -121,7 +124,7 @@ static const char *parse(int argc, char **argv, struct arguments *a)
         } else if (is_skip && strcmp(argv[i], "--term") == 0) {
             if (i + 1 == argc || !parse_number(argv[++i], &a->term) || a->term == 0)
                 return "--term takes a number";
-        } else if (strcmp(argv[1], "log") == 0 && strcmp(argv[i], "--archive") == 0) {
+        } else if (takes_archive && strcmp(argv[i], "--archive") == 0) {
             if (i + 1 == argc)
                 return "--archive takes a directory";
             a->log.archive = argv[++i];
@@ -245,13 +248,6 @@ int main(int argc, char **argv)
         return run_restore(argc, argv);
     if (strcmp(argv[1], "salvage") == 0)
         return run_salvage(argc, argv);
-    struct error e = {0};
-    enum backup_kind backup = BACKUP_NONE;
-    if (argc == 3 && strcmp(argv[1], "verify") == 0 &&
-        backup_kind_of(argv[2], &backup, &e) != STATUS_OK)
-        return check_failed(&e);
-    if (backup != BACKUP_NONE)
-        return check_verify_backup(argv[2], backup);
     bool is_known = false;
     for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
         is_known = is_known || strcmp(argv[1], commands[i]) == 0;
@@ -261,6 +257,15 @@ int main(int argc, char **argv)
     const char *wrong = parse(argc, argv, &a);
     if (wrong != NULL)
         return usage_error(wrong);
+    struct error e = {0};
+    enum backup_kind backup = BACKUP_NONE;
+    const bool is_verify = strcmp(argv[1], "verify") == 0;
+    if (is_verify && backup_kind_of(argv[2], &backup, &e) != STATUS_OK)
+        return check_failed(&e);
+    if (backup != BACKUP_NONE)
+        return check_verify_backup(argv[2], backup, a.log.archive);
+    if (is_verify && a.log.archive != NULL)
+        return usage_error("--archive goes with a backup: this is neither a backup nor a series");
     if (a.log.archive != NULL)
         return end_output(check_log_of_backup(argv[2], &a.log));
     const bool is_recover = strcmp(argv[1], "recover") == 0;

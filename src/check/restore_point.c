@@ -87,10 +87,7 @@ static enum status check_one_history(struct restore_point *p, const struct resto
                                      struct error *e)
 {
     const struct backup_manifest *m = &s->manifest;
-    const size_t own = m->last_index > m->index; /* its own segments are the first source */
-    struct restore_log archive = {.disk = s->log.disk,
-                                  .sources = s->log.sources + own,
-                                  .source_count = s->log.source_count - own};
+    struct restore_log archive = restore_source_archive(s);
     const struct segment_entry *last;
     uint64_t first_behind;
     bool fits = true;

@@ -77,6 +77,14 @@ enum status restore_source_open(struct restore_source *s, const struct restore_o
     return status;
 }
 
+struct restore_log restore_source_archive(const struct restore_source *s)
+{
+    const size_t own = s->manifest.last_index > s->manifest.index; /* the first source */
+    return (struct restore_log){.disk = s->log.disk,
+                                .sources = s->log.sources + own,
+                                .source_count = s->log.source_count - own};
+}
+
 void restore_source_close(struct restore_source *s)
 {
     restore_log_close(&s->log);

@@ -1,7 +1,10 @@
 /* verify_backup.c -- reads every byte of a backup, or of all in a series, against its checksum.
  *
  * Those checksums are of the bytes that the node read. Damage that its files had by then shows only
- * in the rows, which are checked in the newest backup. */
+ * in the rows, which are checked in the newest backup.
+ *
+ * Of an archive every segment is read, also where another node's has the same entries. Then the
+ * entries behind the newest backup are read as a restore would. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,6 +13,7 @@
 
 #include "base/panic.h"
 #include "check/check.h"
+#include "check/restore_point.h"
 #include "kv/backup_set.h"
 #include "kv/kv.h"
 #include "machine/entry.h"
@@ -139,12 +143,101 @@ static int verify_series(const char *dir, struct verified *last)
     return mistakes;
 }
 
-int check_verify_backup(const char *path, enum backup_kind kind)
+static int verify_segments(const struct log_source *source)
+{
+    int mistakes = 0;
+    for (size_t i = 0; i < source->names.count; i++) {
+        struct segment segment;
+        struct error e;
+        if (segment_read(disk_real(), source->dir, &source->names.names[i], &segment, &e) !=
+            STATUS_OK) {
+            printf("WRONG: %s\n", e.text);
+            mistakes++;
+        }
+        segment_clear(&segment);
+    }
+    return mistakes;
+}
+
+/* Of the segments that are not passed, the one that begins first; it is passed then. NULL: none. */
+static const struct segment_name *pass_segment(struct restore_log *archive)
+{
+    struct log_source *from = NULL;
+    const struct segment_name *lowest = NULL;
+    for (size_t i = 0; i < archive->source_count; i++) {
+        struct log_source *source = &archive->sources[i];
+        if (source->passed < source->names.count &&
+            (lowest == NULL || source->names.names[source->passed].first < lowest->first)) {
+            lowest = &source->names.names[source->passed];
+            from = source;
+        }
+    }
+    if (from != NULL)
+        from->passed++;
+    return lowest;
+}
+
+/* A gap that the backup has closed is no mistake: nothing more can be done about it. */
+static void tell_extent(struct restore_log *archive, const struct restore_source *s)
+{
+    const uint64_t backup_last = s->manifest.last_index;
+    uint64_t count = 0, first = 0, last = 0;
+    for (const struct segment_name *name; (name = pass_segment(archive)) != NULL; count++) {
+        if (count == 0)
+            first = name->first;
+        else if (name->first > last + 1 && name->first - 1 <= backup_last)
+            printf("note: the archive lacks entries %" PRIu64 " to %" PRIu64
+                   ", which an older backup may need\n", last + 1, name->first - 1);
+        last = MAX(last, name->last);
+    }
+    printf("%s: %" PRIu64 " segments, entries %" PRIu64 " to %" PRIu64 "\n", s->wanted->archive,
+           count, first, last);
+    if (last < backup_last)
+        printf("note: the archive ends before the backup does, at entry %" PRIu64 "\n", last);
+}
+
+static enum status verify_restore(struct restore_source *s, struct error *e)
+{
+    struct restore_point point = {0};
+    const enum status status = restore_point_find(&point, s, e);
+    if (status != STATUS_OK)
+        return status;
+    if (point.is_doubtful)
+        printf("note: the archive's entry %" PRIu64 " is older than the backup's: was a directory "
+               "put back to an older copy?\n", s->manifest.last_index);
+    printf("from %s a restore ends at entry %" PRIu64 ", ", s->backup, point.index);
+    print_time_of(point.clock_ms);
+    putchar('\n');
+    return STATUS_OK;
+}
+
+static int verify_archive(const char *backup, const char *dir)
+{
+    const struct restore_options wanted = {.backup = backup, .archive = dir};
+    struct restore_source s;
+    struct error e;
+    int mistakes = 0;
+    enum status status = restore_source_open(&s, &wanted, &e);
+    if (status == STATUS_OK) {
+        struct restore_log archive = restore_source_archive(&s);
+        for (size_t i = 0; i < archive.source_count; i++)
+            mistakes += verify_segments(&archive.sources[i]);
+        tell_extent(&archive, &s);
+        status = verify_restore(&s, &e);
+    }
+    if (status != STATUS_OK)
+        printf("WRONG: %s\n", e.text);
+    restore_source_close(&s);
+    return mistakes + (status != STATUS_OK);
+}
+
+int check_verify_backup(const char *path, enum backup_kind kind, const char *archive)
 {
     struct verified last = {0};
-    const int mistakes =
-        kind == BACKUP_ONE ? verify_one(path, &last, true) : verify_series(path, &last);
+    int mistakes = kind == BACKUP_ONE ? verify_one(path, &last, true) : verify_series(path, &last);
     backup_manifest_clear(&last.manifest);
+    if (archive != NULL)
+        mistakes += verify_archive(path, archive);
     if (mistakes == 0)
         printf("sound\n");
     else

@@ -255,6 +255,7 @@ def a_node_that_is_stopped_archives_the_rest():
         for node in cluster.nodes:
             node.process.terminate()
         assert [node.process.wait(20) for node in cluster.nodes] == [0, 0, 0]
+        assert "a restore ends at entry" in check("verify", series, "--archive", archive)
         restored = Restored(series, "--archive", archive, *point)
         with restored as node:
             assert node.call("GET", "late") == b"1" and "ends before" not in restored.said, restored.said

@@ -82,12 +82,12 @@ static void copy_state(const struct scene *s, struct backup_writer *w)
     buf_clear(&names);
 }
 
-static void make_backup(const struct scene *s)
+static void make_backup_at(const struct scene *s, uint64_t index)
 {
     struct backup_writer w = {
         .disk = s->place.disk,
-        .manifest = {.cluster = CLUSTER, .node = 1, .index = STATE_INDEX, .term = 1,
-                     .clock_ms = NOON_MS, .last_index = STATE_INDEX, .last_term = 1,
+        .manifest = {.cluster = CLUSTER, .node = 1, .index = index, .term = 1,
+                     .clock_ms = NOON_MS, .last_index = index, .last_term = 1,
                      .last_clock_ms = NOON_MS}};
     struct members members = {.next_node = 2, .level = 1};
     node_set_add(&members.config.incoming, 1);
@@ -96,6 +96,11 @@ static void make_backup(const struct scene *s)
     copy_state(s, &w);
     MUST(backup_commit(&w, error));
     backup_end(&w, true);
+}
+
+static void make_backup(const struct scene *s)
+{
+    make_backup_at(s, STATE_INDEX);
 }
 
 /* Each entry sets the log's clock, so that it may go back too. */
@@ -531,6 +536,70 @@ static void a_look_makes_no_mark(void **state)
     place_close(&s.place);
 }
 
+static int verify_with_archive(struct scene *s, const char *name)
+{
+    char command[3 * DISK_PATH_MAX];
+    snprintf(command, sizeof(command), "./avow-check verify '%s' --archive '%s' 2>&1",
+             path_of(s, name), path_of(s, "archive"));
+    return run(s, command);
+}
+
+static void archive_noops(const struct scene *s, const char *dir, uint64_t first, uint64_t last)
+{
+    struct segment_writer w = {0};
+    MUST(disk_make_dir(s->place.disk, path_of(s, dir), error));
+    segment_begin(&w, CLUSTER, first);
+    while (first + w.count <= last)
+        segment_add(&w, &(struct log_entry){1, RAFT_NOOP, BYTES_NONE}, 0);
+    MUST(segment_write(&w, s->place.disk, path_of(s, dir), error));
+    segment_writer_clear(&w);
+}
+
+static void an_archive_is_verified_with_its_gaps(void **state)
+{
+    (void)state;
+    struct scene s;
+    scene_open(&s, NULL, 0);
+    assert_int_not_equal(verify_with_archive(&s, "series"), 0);
+    says(&s, "has no archive of the backup's cluster");
+    archive_noops(&s, "archive/node-1", 5, 20);
+    archive_noops(&s, "archive/node-1", 31, 40);
+    archive_noops(&s, "archive/node-2", 15, 18);
+    assert_int_not_equal(verify_with_archive(&s, "series"), 0);
+    says(&s, "WRONG: entries 21 to 30 are missing");
+    make_backup_at(&s, 30); /* what the manual asks for behind a gap */
+    assert_int_equal(verify_with_archive(&s, "series"), 0);
+    says(&s, "note: the archive lacks entries 21 to 30");
+    assert_int_not_equal(verify_with_archive(&s, "series/000001"), 0);
+    archive_noops(&s, "archive/node-2", 19, 30);
+    assert_int_equal(verify_with_archive(&s, "series/000001"), 0);
+    says(&s, "4 segments, entries 5 to 40\n");
+    says(&s, "a restore ends at entry 40,");
+    assert_null(strstr(s.said, "note:"));
+    make_backup_at(&s, 50);
+    assert_int_equal(verify_with_archive(&s, "series"), 0);
+    says(&s, "note: the archive ends before the backup");
+    assert_int_not_equal(verify_with_archive(&s, "node"), 0);
+    says(&s, "neither a backup nor a series");
+    place_close(&s.place);
+}
+
+static void a_damaged_segment_is_found_though_another_node_has_it(void **state)
+{
+    (void)state;
+    struct scene s;
+    scene_open(&s, NULL, 0);
+    archive_noops(&s, "archive/node-1", 11, 20);
+    archive_noops(&s, "archive/node-2", 11, 20);
+    damage_rows(&s, "archive/node-2/*");
+    assert_int_equal(restore(&s, "a", ""), 0);
+    assert_int_not_equal(verify_with_archive(&s, "series"), 0);
+    says(&s, "20.segment is damaged");
+    says(&s, "a restore ends at entry 20,");
+    says(&s, "\n1 mistakes");
+    place_close(&s.place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -553,6 +622,8 @@ int main(void)
         cmocka_unit_test(files_that_others_left_stop_no_restore),
         cmocka_unit_test(a_link_named_lock_is_refused),
         cmocka_unit_test(a_look_makes_no_mark),
+        cmocka_unit_test(an_archive_is_verified_with_its_gaps),
+        cmocka_unit_test(a_damaged_segment_is_found_though_another_node_has_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
