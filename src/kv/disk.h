@@ -112,7 +112,7 @@ enum status disk_mark_read(struct disk *d, const char *path, uint64_t *value,
 
 /* Takes dir/LOCK for this process (real file system only). STATUS_LOCKED, with directory and
  * process id in the text, while another process has it. The kernel gives it back when the process
- * ends. A symbolic link of that name is refused. */
+ * ends. Root does not write through a symbolic link of that name. */
 struct disk_lock;
 enum status disk_lock(const char *dir, struct disk_lock **lock, struct error *e) MUST_CHECK;
 void disk_unlock(struct disk_lock *lock);

@@ -322,9 +322,9 @@ enum status disk_lock(const char *dir, struct disk_lock **lock, struct error *e)
     if (status != STATUS_OK)
         return status;
     bool is_writable;
-    const int fd = open_or_create(path, O_NOFOLLOW, &is_writable);
-    if (fd < 0 && errno == ELOOP) /* root would overwrite whatever the node's user points it at */
-        return fail(e, STATUS_IO, "%.200s is a symbolic link: remove it", path);
+    int fd = open_or_create(path, geteuid() == 0 ? O_NOFOLLOW : 0, &is_writable);
+    if (fd < 0 && errno == ELOOP) /* root must not overwrite what the node's user points it at */
+        fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0)
         return system_failed(e, "open", path);
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
