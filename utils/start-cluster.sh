@@ -28,7 +28,8 @@ usage: utils/start-cluster.sh [options]
   --add            starts one more node and makes it a member
   --remove I       takes node I out of the cluster and stops it; its data goes to node-I.removed
   --replace I      puts a new, empty node in the place of node I, dead or alive, in one change of
-                   members; what node I had goes to node-I.removed
+                   members; what node I had goes to node-I.removed. With both, an earlier
+                   node-I.removed is kept as node-I.removed.1, then .2, and so on
   --clean          stops all nodes and deletes the directory
 Of the last ten at most one at a time. I is a node's number, or its address for other nodes.
 EOF
@@ -469,14 +470,19 @@ start_one() {
 
 # Makes room for a new node I: whatever the old one had is put aside.
 put_aside() {
-    local pid home
+    local pid home n=1
     home=$(home_of "$1")
     if pid=$(pid_of "$1"); then
         tell_end "$pid" || true
         wait_gone "$pid" 20 || die "process $pid does not end; see $home/avow.log"
     fi
-    rm -rf "$home.removed"
-    [ ! -d "$home" ] || mv "$home" "$home.removed"
+    [ -d "$home" ] || return 0
+    if [ -e "$home.removed" ]; then
+        while [ -e "$home.removed.$n" ]; do n=$((n + 1)); done
+        mv "$home.removed" "$home.removed.$n"
+        echo "what was put aside before is now in $home.removed.$n"
+    fi
+    mv "$home" "$home.removed"
 }
 
 add_node() {

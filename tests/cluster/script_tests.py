@@ -3,6 +3,7 @@ beside it, so these run there only."""
 import http.client
 import json
 import os
+import pathlib
 import shutil
 import socket
 import subprocess
@@ -167,6 +168,22 @@ def a_stranger_adds_removes_and_replaces_nodes():
             s.call("--remove", number)
         s.call("--remove", "2", want=1, says=["no other node"])
         assert cli(s.port + 1, "GET", "kept") == "1"
+
+
+def what_was_put_aside_is_never_overwritten():
+    with Stranger(3) as s:
+        s.call("--base-port", str(s.port))
+        home = pathlib.Path(s.dir, "node-3")
+        for life in ("first", "second"):
+            (home / "life").write_text(life)
+            s.call("--replace", "3")
+        s.call("--kill", "3")
+        shutil.rmtree(home)  # nothing to put aside
+        s.call("--replace", "3")
+        (home / "life").write_text("last")
+        s.call("--remove", "3", says=["node-3.removed.2"])
+        kept = {path.parent.name: path.read_text() for path in home.parent.glob("*/life")}
+        assert kept == {"node-3.removed.1": "first", "node-3.removed.2": "second", "node-3.removed": "last"}
 
 
 def a_replacement_outlasts_a_change_of_the_leader():
@@ -335,6 +352,7 @@ TESTS = [a_copy_of_a_cluster_does_not_run_on_the_original_s_data,
          a_stranger_starts_kills_stops_and_keeps_all_data, a_stranger_s_cluster_goes_over_to_tls,
          a_stranger_s_mistakes_are_explained,
          a_stranger_adds_removes_and_replaces_nodes, a_replacement_outlasts_a_change_of_the_leader,
+         what_was_put_aside_is_never_overwritten,
          a_node_that_falls_silent_has_not_said_that_all_is_done, a_node_is_known_though_its_addition_was_killed,
          no_data_is_put_aside_for_a_replacement_that_has_no_room,
          nodes_die_come_back_stand_still_and_go_on_by_their_pages]
