@@ -534,6 +534,22 @@ static bool end_if_astray(struct consensus *c, struct change *change)
     return true;
 }
 
+/* A request about a learner that was there before it: only one that answers is waited for. An empty
+ * node cannot, until it is introduced or replaced. true: the change has ended. */
+static bool end_if_silent(struct consensus *c, struct change *change)
+{
+    if (change->since_us == 0 || change->astray_us != 0 ||
+        has_spoken_since(c, change->node, change->since_us) ||
+        c->now_us - change->since_us <= CHANGE_CONTACT_US + 2 * election_us(c) ||
+        (change_dials(change->op) && member_is_empty(c, change->node)))
+        return false;
+    change_end(c, change, false,
+               "node %" PRIu64 " is a learner, but does not answer: start it and ask again, or "
+               "RAFT REMOVE it; if it runs, see RAFT DOCTOR there",
+               change->node);
+    return true;
+}
+
 static void catch_up(struct consensus *c, struct change *change)
 {
     struct raft_peer_status progress;
@@ -555,6 +571,8 @@ static void catch_up(struct consensus *c, struct change *change)
         start_contact(c, change);
         return;
     }
+    if (!votes && end_if_silent(c, change))
+        return;
     if (!has_spoken_since(c, change->node, change->since_us) ||
         (!votes && !learner_is_ready(c, change->node)))
         return;
@@ -607,6 +625,7 @@ void membership_go_on(struct consensus *c, struct change *change)
         change->step = CHANGE_CATCH_UP;
         change->deadline_us = c->now_us + CHANGE_CATCH_UP_US;
         change->told_us = 0;
+        change->since_us = 0; /* it was of the emptied learner in whose place this one is */
         return;
     case CHANGE_CATCH_UP:
         catch_up(c, change);

@@ -264,6 +264,28 @@ static void a_new_node_that_has_died_keeps_no_other_out(void **state)
     free(add);
 }
 
+static void a_spare_that_is_dead_is_not_waited_for(void **state)
+{
+    (void)state;
+    struct net *n = net_new(73);
+    net_form(n, 3);
+    net_start(n, 3, false);
+    must(n, 0, &(struct admin){.op = ADMIN_ADD_LEARNER, AT(3)});
+    net_crash(n, 3, KV_MEM_POWER_LOSS);
+    const struct admin requests[] = {{.op = ADMIN_PROMOTE, .node = 4},
+                                     {.op = ADMIN_ADD, AT(3)},
+                                     {.op = ADMIN_ADD_LEARNER, AT(3)},
+                                     {.op = ADMIN_REPLACE, .node = 3, AT(3)}};
+    for (size_t i = 0; i < ARRAY_COUNT(requests); i++) {
+        const uint64_t before_us = net_consensus(n, 0)->now_us;
+        must_not(n, (int)i % 2, &requests[i], "node 4 is a learner, but does not answer");
+        assert_in_range(net_consensus(n, 0)->now_us - before_us, 5 * SECOND, 10 * SECOND);
+    }
+    net_start(n, 3, false);
+    must(n, 1, &requests[0]);
+    net_free(n);
+}
+
 static void start_empty(struct net *n, int slot)
 {
     net_crash(n, slot, KV_MEM_KILL);
@@ -1032,6 +1054,7 @@ int main(void)
         cmocka_unit_test(the_leader_replaces_itself),
         cmocka_unit_test(a_follower_learns_that_its_leader_was_removed_as_it_asked),
         cmocka_unit_test(a_new_node_that_has_died_keeps_no_other_out),
+        cmocka_unit_test(a_spare_that_is_dead_is_not_waited_for),
         cmocka_unit_test(a_node_that_cannot_heal_is_tried_seldom_and_lets_others_heal),
         cmocka_unit_test(a_node_that_dies_while_it_heals_lets_others_heal),
         cmocka_unit_test(what_makes_no_sense_is_refused_and_changes_nothing),
