@@ -48,24 +48,20 @@ static void send_reply(struct consensus *c, raft_node to, const struct wire_admi
     peers_send_frame(c, to, CHANNEL_CONTROL, &part, 1);
 }
 
-void change_end(struct consensus *c, struct change *change, bool ok, const char *format, ...)
+static void finish(struct consensus *c, struct change *change, bool ok,
+                   const char text[static ADMIN_TEXT_MAX])
 {
-    char text[ADMIN_TEXT_MAX];
-    va_list args;
-    va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
     if (change->op != ADMIN_HOLDING)
         log_info("consensus", "administration done", "node=%" PRIu64 " ok=%d text=\"%s\"",
                  change->node, ok, text);
     if (change->admin != NULL) {
         change->admin->ok = ok;
-        memcpy(change->admin->text, text, sizeof(text));
+        memcpy(change->admin->text, text, ADMIN_TEXT_MAX);
         give_back(c, change->admin);
     } else if (change->from != 0) {
         struct wire_admin_reply reply = {
             .boot = change->from_boot, .id = change->from_id, .ok = ok};
-        memcpy(reply.text, text, sizeof(text));
+        memcpy(reply.text, text, ADMIN_TEXT_MAX);
         send_reply(c, change->from, &reply);
         c->past_answers[c->next_past_answer++ % CHANGES_MAX] =
             (struct past_answer){change->from, reply};
@@ -76,6 +72,20 @@ void change_end(struct consensus *c, struct change *change, bool ok, const char 
         c->changes_used--;
     if (has_dialed)
         peers_connect(c); /* forgets a node that was not added after all */
+}
+
+void change_end(struct consensus *c, struct change *change, bool ok, const char *format, ...)
+{
+    char text[ADMIN_TEXT_MAX];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    /* By itself a repeated REPLACE would find the old node gone. After a failure it tries anew. */
+    for (size_t i = 0; ok && i < c->changes_used; i++)
+        if (change_repeats(&c->changes[i], change))
+            finish(c, &c->changes[i], true, text);
+    finish(c, change, ok, text);
 }
 
 /* --- beginning -------------------------------------------------------------------------------- */

@@ -71,6 +71,14 @@ static inline bool change_dials(enum admin_op op)
     return op == ADMIN_ADD || op == ADMIN_ADD_LEARNER || op == ADMIN_REPLACE;
 }
 
+/* Whether change waits for its turn with the same request as first, which dials. */
+static inline bool change_repeats(const struct change *change, const struct change *first)
+{
+    return change != first && change->step == CHANGE_START && change_dials(first->op) &&
+           change->op == first->op && change->old == first->old &&
+           address_equal(&change->address, &first->address);
+}
+
 /* admin.c */
 void admin_mail(struct consensus *c, struct admin *admin);
 void admin_receive(struct consensus *c, raft_node from, const struct wire_admin *request);
@@ -85,7 +93,7 @@ void admin_leader_up(struct consensus *c); /* what was forwarded may have been l
 /* The voter with the longest log, of several one with room; 0 = none. */
 raft_node best_successor(struct consensus *c);
 struct change *change_new(struct consensus *c, enum admin_op op, raft_node node); /* NULL: full */
-/* Answers whoever asked, and frees the place. */
+/* Answers whoever asked, and frees the place; if ok, also of the changes that repeat it. */
 void change_end(struct consensus *c, struct change *change, bool ok, const char *format, ...)
     PRINTF_LIKE(4, 5);
 

@@ -445,14 +445,30 @@ bool membership_take_turn(struct consensus *c, const struct peer_address *addres
     return true;
 }
 
+/* A client that has timed out asks again: that waits for the addition under way, while its node
+ * answers. Only the newest repetition does, or those of clients that are gone would take all
+ * places. */
+static void wait_if_repeated(struct consensus *c, struct change *change)
+{
+    const struct change *first = membership_addition(c);
+    if (!change_repeats(change, first) || !member_is_alive(c, first->node))
+        return;
+    for (size_t i = 0; i < c->changes_used; i++)
+        if (change_repeats(&c->changes[i], first) && c->changes[i].id > change->id)
+            return;
+    change->deadline_us = c->now_us + CHANGE_START_US;
+}
+
 static void start_dialing(struct consensus *c, struct change *change)
 {
     if (change->address.host[0] == '\0' || change->address.port == 0) {
         change_end(c, change, false, "an address is host:port of the new node's peer channel");
         return;
     }
-    if (!membership_take_turn(c, &change->address))
+    if (!membership_take_turn(c, &change->address)) {
+        wait_if_repeated(c, change);
         return; /* it has CHANGE_START_US to get it */
+    }
     if (change->op == ADMIN_REPLACE)
         start_replace(c, change);
     else

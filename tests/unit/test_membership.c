@@ -286,6 +286,38 @@ static void a_spare_that_is_dead_is_not_waited_for(void **state)
     net_free(n);
 }
 
+/* The new node is slow to apply; a client gives up every 3 s, more often than there are places. */
+static void a_request_that_is_repeated_waits_for_the_first(void **state)
+{
+    (void)state;
+    const struct admin requests[] = {{.op = ADMIN_ADD, AT(3)},
+                                     {.op = ADMIN_REPLACE, .node = 3, AT(3)}};
+    for (size_t kind = 0; kind < ARRAY_COUNT(requests); kind++) {
+        struct net *n = net_new(74);
+        net_form(n, 3);
+        net_start(n, 3, false);
+        net_lag(n, 3, true);
+        net_run(n, SECOND);
+        struct admin *tries = xcalloc(CHANGES_MAX + 2, sizeof(*tries));
+        const struct admin *last = &tries[CHANGES_MAX + 1];
+        for (struct admin *next = tries; next <= last; next++) {
+            *next = requests[kind];
+            const struct consensus_mail mail = {.kind = MAIL_ADMIN, .admin = next};
+            assert_true(mailbox_send(net_inbox(n, (int)kind), &mail));
+            net_run(n, 3 * SECOND);
+        }
+        net_run(n, 15 * SECOND);
+        assert_string_equal(tries[0].text, "");
+        assert_string_equal(last->text, "");
+        net_lag(n, 3, false);
+        net_run(n, 40 * SECOND);
+        assert_string_equal(tries[0].text, "OK");
+        assert_string_equal(last->text, "OK");
+        net_free(n);
+        free(tries);
+    }
+}
+
 static void start_empty(struct net *n, int slot)
 {
     net_crash(n, slot, KV_MEM_KILL);
@@ -1055,6 +1087,7 @@ int main(void)
         cmocka_unit_test(a_follower_learns_that_its_leader_was_removed_as_it_asked),
         cmocka_unit_test(a_new_node_that_has_died_keeps_no_other_out),
         cmocka_unit_test(a_spare_that_is_dead_is_not_waited_for),
+        cmocka_unit_test(a_request_that_is_repeated_waits_for_the_first),
         cmocka_unit_test(a_node_that_cannot_heal_is_tried_seldom_and_lets_others_heal),
         cmocka_unit_test(a_node_that_dies_while_it_heals_lets_others_heal),
         cmocka_unit_test(what_makes_no_sense_is_refused_and_changes_nothing),
