@@ -14,6 +14,7 @@
 #include "base/thread.h"
 #include "import/follower.h"
 #include "import/mover.h"
+#include "server/config_file.h"
 #include "server/server.h"
 #ifdef HAVE_CONFIG_H
 #include "config.h"
@@ -116,6 +117,9 @@ static void log_notes(const struct config *config)
         log_info("server", "a setting without effect", "%.*s", (int)size, (const char *)rest.data);
         rest = bytes_from(rest, size + 1);
     }
+    struct bytes line;
+    for (rest = buf_bytes(&config->warnings); config_cut_line(&rest, &line);)
+        log_warn("server", "a setting is wrong", "%.*s", (int)line.size, (const char *)line.data);
 }
 
 /* The distribution's RocksDB is built with assertions, also behind errors of a disk. */
@@ -187,6 +191,8 @@ static int tell_notes(const struct config *config)
 {
     if (config->notes.size > 0)
         fwrite(buf_data(&config->notes), 1, config->notes.size, stdout);
+    if (config->warnings.size > 0)
+        fwrite(buf_data(&config->warnings), 1, config->warnings.size, stderr);
     return 0;
 }
 

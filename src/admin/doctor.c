@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include "node/wire.h"
+#include "server/config_file.h"
 #include "server/node.h"
 #include "server/server.h"
 #include "server/tls_reload.h"
@@ -109,6 +110,15 @@ static void check_memory(struct doctor *d)
             "This node can have %llu MiB of memory; cache-size, apply-bytes-max and "
             "script-memory-max allow %llu: one request may end it.",
             U(limit >> 20), U(needed >> 20));
+}
+
+static void check_settings(struct doctor *d)
+{
+    struct bytes rest = buf_bytes(&d->s->config.warnings), line;
+    while (config_cut_line(&rest, &line))
+        say(d, "correct it and restart this node: a host has no port, scheme, brackets, comma or "
+               "blank",
+            "A setting is wrong: %.*s.", (int)line.size, (const char *)line.data);
 }
 
 static void check_leader(struct doctor *d)
@@ -372,13 +382,14 @@ uint32_t doctor_find(struct server *s, doctor_says *says, void *context)
     static void (*const checks[])(struct doctor *) = {
         check_service, check_start, check_memory, check_leader, check_members, check_disk,
         check_lag, check_clock, check_changes, check_levels, check_archive, check_certificates,
-        check_peers_tls, check_scrub,
+        check_peers_tls, check_scrub, check_settings,
     };
     struct doctor d = {.s = s, .status = &s->consensus, .says = says,
                        .context = context};
     if (node_id(s->node) == 0) {
         say(&d, "on a member: RAFT ADD <this host>:<peer port>",
             "This node belongs to no cluster yet.");
+        check_settings(&d);
         return d.findings;
     }
     for (size_t i = 0; i < ARRAY_COUNT(checks); i++)

@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 
+#include "base/hostname.h"
 #include "base/panic.h"
 
 #define CATCH_UP_LAG 256 /* entries: what goes in one or two APPENDs */
@@ -550,6 +551,24 @@ static bool end_if_astray(struct consensus *c, struct change *change)
     return true;
 }
 
+/* The learner is reached, but answers at the address that this node announces, and that is none.
+ * Not refused beforehand: a hint in its setting peer may lead it here. true: the change has
+ * ended. */
+static bool end_if_unanswerable(struct consensus *c, struct change *change)
+{
+    const struct peer *p = peer_find(c, change->node);
+    const struct bytes host = bytes_from_string(c->o.self.host);
+    if (p == NULL || p->heard_us != 0 || !p->up[CHANNEL_CONTROL] || host.size == 0 ||
+        c->now_us - MAX(p->up_us, change->begun_us) <= CHANGE_CONTACT_US ||
+        hostname_is_well_formed(host))
+        return false;
+    change_end(c, change, false,
+               "node %" PRIu64 " cannot answer: the announce-host of node %" PRIu64 " is not a "
+               "host name or IP address; correct it, restart that node, and ask again",
+               change->node, c->identity.node_id);
+    return true;
+}
+
 /* A request about a learner that was there before it: only one that answers is waited for. An empty
  * node cannot, until it is introduced or replaced. true: the change has ended. */
 static bool end_if_silent(struct consensus *c, struct change *change)
@@ -587,7 +606,7 @@ static void catch_up(struct consensus *c, struct change *change)
         start_contact(c, change);
         return;
     }
-    if (!votes && end_if_silent(c, change))
+    if (!votes && (end_if_unanswerable(c, change) || end_if_silent(c, change)))
         return;
     if (!has_spoken_since(c, change->node, change->since_us) ||
         (!votes && !learner_is_ready(c, change->node)))

@@ -138,6 +138,7 @@ struct config {
     uint32_t include_depth, include_count;
     bool is_from_stream; /* in part: a second start of the process would not find that again */
     struct buf notes;    /* what is set and has no effect here: a line each */
+    struct buf warnings; /* what is wrong, but need not keep a node from working: a line each */
     struct buf mistakes; /* all that is wrong in the files: a line each */
 };
 

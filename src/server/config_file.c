@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/hostname.h"
 #include "base/panic.h"
 #include "command/acl_user.h"
 #include "command/settings.h"
@@ -688,8 +689,35 @@ static enum status finish_ports(struct config *c, struct error *e)
     return STATUS_OK;
 }
 
+static void warn_of_host(struct config *c, const char *directive, struct bytes host)
+{
+    if (host.size == 0 || hostname_is_well_formed(host))
+        return;
+    buf_printf(&c->warnings, "%s: '", directive);
+    for (size_t i = 0; i < MIN(host.size, 100); i++)
+        buf_append_u8(&c->warnings, bytes_data(host)[i] < ' ' ? '?' : bytes_data(host)[i]);
+    buf_append_string(&c->warnings, "' is not a host name or IP address\n");
+}
+
+/* None is refused: a lone node serves with any of them, and members may meet by other hints. */
+static void warn_of_hosts(struct config *c)
+{
+    warn_of_host(c, "announce-host", bytes_from_string(c->announce_host));
+    warn_of_host(c, "announce-http-host", bytes_from_string(c->announce_http_host));
+    for (const char *at = c->peer_hints; *at != '\0'; at += strspn(at, " ")) {
+        const size_t size = strcspn(at, " ");
+        const char *colon = memrchr(at, ':', size); /* without one the node does not start */
+        struct bytes host = bytes_of(at, colon == NULL ? 0 : (size_t)(colon - at));
+        if (host.size > 2 && *at == '[' && at[host.size - 1] == ']')
+            host = bytes_of(at + 1, host.size - 2);
+        warn_of_host(c, "peer", host);
+        at += size;
+    }
+}
+
 enum status config_finish(struct config *c, struct error *e)
 {
+    warn_of_hosts(c);
     if (finish_ports(c, e) != STATUS_OK)
         return STATUS_INVALID;
     if (config_wants_tls(c) && certificates_check(&c->tls, e) != STATUS_OK)

@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "base/hostname.h"
 #include "base/panic.h"
 #include "machine/follow.h"
 #include "server/cluster_nodes.h"
@@ -43,23 +44,10 @@ static bool parse_node(struct exec *x, uint32_t arg, struct admin *what)
     return true;
 }
 
-/* Of a name, or of an address with its zone: nobody else is to be looked for. */
-static bool is_of_host(uint8_t c)
-{
-    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-           (c != '\0' && strchr(".:-_%", c) != NULL);
-}
-
 static bool set_host(struct admin *what, struct bytes host)
 {
-    const uint8_t *data = bytes_data(host);
-    if (host.size == 0 || host.size >= sizeof(what->host))
+    if (host.size >= sizeof(what->host) || !hostname_is_well_formed(host))
         return false;
-    if (data[host.size - 1] == ':' && (host.size == 1 || data[host.size - 2] != ':'))
-        return false; /* fe80::1 without a port */
-    for (size_t i = 0; i < host.size; i++)
-        if (!is_of_host(data[i]))
-            return false;
     memcpy(what->host, host.data, host.size);
     what->host[host.size] = '\0';
     return true;

@@ -14,6 +14,7 @@
 #include "command/settings.h"
 #include "server/cluster_secret.h"
 #include "server/config.h"
+#include "server/config_file.h"
 #include "server/config_users.h"
 
 /* --- words ------------------------------------------------------------------------------------ */
@@ -340,6 +341,38 @@ static void settings_that_cannot_be_are_refused(void **state)
     check_argument_error(2, (const char *[]){"--heartbeat-ticks", "20"}, "election-ticks");
     check_argument_error(4, (const char *[]){"--cluster-secret", "a", "--cluster-secret-file", "b"},
                          "not both");
+}
+
+static void check_warning(const char *option, const char *value, bool is_warned)
+{
+    struct config c;
+    struct error e = {0};
+    assert_int_equal(read_all(&c, &e, 2, (const char *[]){option, value}), STATUS_OK);
+    struct bytes rest = buf_bytes(&c.warnings), line;
+    if (config_cut_line(&rest, &line) != is_warned || rest.size > 0)
+        fail_msg("%s %s", option, value);
+    config_clear(&c);
+}
+
+static void what_is_no_host_is_taken_with_a_warning(void **state)
+{
+    (void)state;
+    static const char *const good[] = {"", "db", "Db_1.example-a.org.", "10.0.0.1", "::1", "fd::",
+                                       "fe80::1%eth0", "1:2:3:4:5:6:7:8", "::ffff:10.0.0.1"};
+    static const char *const bad[] = {"db:7000", "10.0.0.1:7000", "http://db", "a,b", "a b", "a\nb",
+                                      "[::1]", "[::1]:7000", "db:", ":", "a:1:2", "node::1", "*"};
+    for (size_t i = 0; i < ARRAY_COUNT(good); i++)
+        check_warning("--announce-host", good[i], false);
+    for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
+        check_warning("--announce-host", bad[i], true);
+        check_warning("--announce-http-host", bad[i], true);
+    }
+    char too_long[300] = "";
+    memset(too_long, 'a', sizeof(too_long) - 1);
+    check_warning("--announce-host", too_long, true);
+    check_warning("--peer", "a:1 [::1]:2  ::1:3", false);
+    check_warning("--peer", "a:1,b:2", true);
+    check_warning("--peer", "a:1 tcp://b:2", true);
 }
 
 static void write_user_file(char path[static 32])
@@ -962,6 +995,7 @@ int main(void)
         cmocka_unit_test(lines_of_save_add_up_and_percentiles_have_an_effect),
         cmocka_unit_test(errors_name_line_and_directive),
         cmocka_unit_test(settings_that_cannot_be_are_refused),
+        cmocka_unit_test(what_is_no_host_is_taken_with_a_warning),
         cmocka_unit_test(users_of_files_are_what_a_cluster_begins_with),
         cmocka_unit_test(a_user_of_a_file_gets_no_category_that_it_does_not_name),
         cmocka_unit_test(lines_of_an_acl_file_mean_what_they_mean_to_redis),
