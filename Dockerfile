@@ -1,11 +1,18 @@
 # An AvowDB node. See compose.yaml; docs/INSTALL.md, "Containers".
+FROM docker.io/mambaorg/micromamba:2 AS micromamba
+
 FROM debian:12-slim AS build
+# Debian 12 has neither GCC 16 nor Node.js 26: they come from conda-forge, and stay in this stage.
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY --from=micromamba /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 WORKDIR /src
-COPY deps/install.sh deps/lua-source.sh deps/
+COPY deps/compiler.sh deps/install.sh deps/lua-source.sh deps/
 RUN deps/install.sh && rm -rf /var/lib/apt/lists/*
 COPY . .
 # the page that every node serves, unless it was built before
-RUN [ -e dashboard/dist/index.html ] || { deps/install.sh --dashboard && utils/build-dashboard.sh; }
+RUN [ -e dashboard/dist/index.html ] || { \
+        micromamba create --quiet --yes --prefix /opt/node --override-channels --channel conda-forge nodejs=26 \
+        && PATH=/opt/node/bin:$PATH utils/build-dashboard.sh; }
 RUN utils/build.sh --dir /build --prefix=/usr && make -C /build install-strip DESTDIR=/out
 
 FROM debian:12-slim

@@ -14,7 +14,7 @@ check_PROGRAMS = tests/unit/test_consensus
 check_SCRIPTS =
 dist_check_SCRIPTS = utils/check-layers utils/check-style utils/check-hazards tests/unit/test_checks
 EXTRA_DIST = \
-	deps/install.sh deps/lua-source.sh tests/tsan.supp tests/unit/seed.h utils/build.sh utils/check-sanitizers utils/start-cluster.sh utils/test.sh utils/test-dashboard.sh utils/make-certificates \
+	deps/compiler.sh deps/install.sh deps/lua-source.sh tests/tsan.supp tests/unit/seed.h utils/build.sh utils/check-sanitizers utils/start-cluster.sh utils/test.sh utils/test-dashboard.sh utils/make-certificates \
 	utils/bench/big utils/bench/gone utils/bench/move utils/bench/pipelines utils/bench/recovery utils/bench/run utils/bench/values \
 	$(wildcard $(srcdir)/src/*/README.md)
 TESTS = $(check_PROGRAMS) $(dist_check_SCRIPTS)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs what AvowDB is built and tested with: packages of the distribution, nothing else (on arm64 also its source of Lua).
-# Does nothing, quietly, when all are there.
+# Installs what AvowDB is built and tested with: packages of the distribution (on arm64 also its source of Lua), and GCC 16 if it
+# is missing: the distribution's, else by deps/compiler.sh. Node.js 26 must be there. Does nothing, quietly, when all is there.
 # Usage: deps/install.sh [--test | --lint | --redis | --ship | --deb | --debian | --dashboard | --browser]
 #   --test       what the tests of the server need, too
 #   --lint       only the linters of utils/lint/run
@@ -8,7 +8,7 @@
 #   --ship       what packages and containers are made and tested with, too
 #   --deb        what the Debian package is made and tested with, too
 #   --debian     only what makes another Debian to test in
-#   --dashboard  only what the dashboard is built with
+#   --dashboard  only looks for Node.js, which the dashboard is built with
 #   --browser    that, and the browser that it is tested in
 set -euo pipefail
 
@@ -18,20 +18,33 @@ test_only="python3 python3-redis iproute2 tcl tcl-tls dpkg-dev mandoc bsdextraut
 deb_only="build-essential debhelper debootstrap systemd iproute2 python3"
 ship_only="$deb_only podman podman-compose
            netavark iptables aardvark-dns runc buildah prometheus python3-kubernetes python3-yaml apt-utils"
-node=""
-command -v node >/dev/null && command -v npm >/dev/null || # from elsewhere, perhaps, which excludes the package
-    node="nodejs npm"
+NODE_MIN=26 GCC_MIN=16
+
+need_node() {
+    local found
+    found=$(node --version 2>/dev/null) || found=none
+    [[ $found =~ ^v([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -ge $NODE_MIN ] && command -v npm >/dev/null && return
+    echo "deps/install.sh: install Node.js $NODE_MIN or later, with npm (found: $found)" >&2
+    exit 1
+}
+
+# One of those that configure tries, or one that the user names.
+has_compiler() {
+    local version
+    [ -z "${CC:-}" ] || return 0
+    version=$(gcc-16 -dumpversion 2>/dev/null || gcc -dumpversion 2>/dev/null) && [ "${version%%.*}" -ge $GCC_MIN ]
+}
 
 case ${1:-} in
 "") wanted=$build ;;
---test) wanted="$build $test_only $node" ;;
+--test) wanted="$build $test_only" ;;
 --ship) wanted="$build $test_only $ship_only" ;;
 --deb) wanted="$build $deb_only" ;;
---lint) wanted="git clang-format clang-tidy shellcheck flake8 mypy $node" ;;
+--lint) wanted="git clang-format-22 clang-tidy-22 shellcheck flake8 mypy" && need_node ;;
 --redis) wanted=redis-server ;;
 --debian) wanted=debootstrap ;;
---dashboard) wanted=$node ;;
---browser) wanted="$node chromium" ;;
+--dashboard) need_node && exit ;;
+--browser) wanted=chromium && need_node ;;
 *)
     echo "deps/install.sh: unknown option '$1'" >&2
     exit 1
@@ -53,26 +66,38 @@ if [[ $wanted == *liblua* && $(dpkg --print-architecture) != amd64 && ! -d /usr/
     lua_source=$(dirname "$0")/lua-source.sh
     missing="$missing dpkg-dev"
 fi
-[ -z "$missing" ] && exit 0
+compiler=""
+[[ $wanted != gcc* ]] || has_compiler || compiler=gcc-16
+[ -z "$missing$compiler" ] && exit 0
 
 sudo=""
 if [ "$(id -u)" -ne 0 ]; then
     command -v sudo >/dev/null || {
-        echo "deps/install.sh: run it as root, or install sudo; missing:$missing" >&2
+        echo "deps/install.sh: run it as root, or install sudo; missing:$missing $compiler" >&2
         exit 1
     }
     sudo=sudo
 fi
 
-echo "deps/install.sh: installing$missing"
+echo "deps/install.sh: installing$missing $compiler"
 export DEBIAN_FRONTEND=noninteractive
 export RUNLEVEL=1 # without systemd no service is started: redis-server is there to be compared with
 output=$(mktemp)
 trap 'rm -f "$output"' EXIT
-if ! { $sudo apt-get update && $sudo apt-get install -y --no-install-recommends $missing && $sudo "$lua_source"; } \
-    >"$output" 2>&1 </dev/null; then
+install_packages() {
+    $sudo apt-get update || return
+    if [ -n "$compiler" ] && apt-get install --simulate "$compiler" >/dev/null; then
+        missing="$missing $compiler" compiler=""
+    fi
+    $sudo apt-get install -y --no-install-recommends $missing && $sudo "$lua_source"
+}
+if ! install_packages >"$output" 2>&1 </dev/null; then
     tail -20 "$output" >&2
     echo "deps/install.sh: apt-get failed (above); missing:$missing" >&2
+    exit 1
+fi
+if [ -n "$compiler" ] && ! $sudo env "PATH=$PATH" "$(dirname "$0")/compiler.sh" >/dev/null </dev/null; then
+    echo "deps/install.sh: this Debian has no GCC $GCC_MIN: install it, or micromamba, and run this again" >&2
     exit 1
 fi
 echo "deps/install.sh: done"

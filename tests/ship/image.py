@@ -3,7 +3,7 @@
 
 Usage: image.py NAME:TAG FILE            makes FILE, which docker load and podman load take
        image.py --unpack FILE DIRECTORY  its files, as a container sees them, where there is no engine
-The base image is a debootstrap, since no registry is asked.
+No registry is asked: the base image is a debootstrap, and that of micromamba is made of this machine's.
 """
 from __future__ import annotations
 
@@ -19,6 +19,8 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from ship import TOP, base, run
 
 STORE = os.path.abspath("ship/podman")  # images are used again, containers are not kept
+DEBIAN = "docker.io/library/debian:12-slim"
+MICROMAMBA = "docker.io/mambaorg/micromamba:2"
 
 
 def configure() -> None:
@@ -39,14 +41,22 @@ def configure() -> None:
     os.environ["CONTAINERS_STORAGE_CONF"] = os.path.join(STORE, "storage.conf")
 
 
+def import_folder(folder: str, name: str) -> None:
+    with subprocess.Popen(["tar", "-C", folder, "-c", "."], stdout=subprocess.PIPE) as packed:
+        subprocess.run(["podman", "import", "-q", "-", name], stdin=packed.stdout, check=True, stdout=subprocess.DEVNULL)
+    assert packed.returncode == 0
+
+
 def build(name: str) -> None:
     run(os.path.join(TOP, "utils/build-dashboard.sh"))  # npm where it is set up; else the Dockerfile would do it
     images = run("podman", "images", "--format", "{{.Repository}}:{{.Tag}}").split()
-    if "docker.io/library/debian:12-slim" not in images:
-        with subprocess.Popen(["tar", "-C", base(), "-c", "."], stdout=subprocess.PIPE) as packed:
-            subprocess.run(["podman", "import", "-q", "-", "docker.io/library/debian:12-slim"], stdin=packed.stdout,
-                           check=True, stdout=subprocess.DEVNULL)
-        assert packed.returncode == 0
+    if DEBIAN not in images:
+        import_folder(base(), DEBIAN)
+    if MICROMAMBA not in images:
+        with tempfile.TemporaryDirectory() as folder:
+            run(os.path.join(TOP, "utils/debian-folder"), "lend-micromamba", folder)
+            os.rename(os.path.join(folder, "usr/local/bin"), os.path.join(folder, "bin"))
+            import_folder(folder, MICROMAMBA)
     print(run("podman", "build", "--isolation=chroot", "--network=host", "--pull=never", "--format=docker", "-t", name,
               TOP, timeout=1800)[-300:])
 
