@@ -5,12 +5,23 @@ AC_CONFIG_SRCDIR([src/main.c])
 AC_CONFIG_HEADERS([config.h])
 AM_INIT_AUTOMAKE([foreign subdir-objects std-options dist-xz no-dist-gzip -Wall -Wno-portability])
 AM_SILENT_RULES([yes])
-AC_PROG_CC
+AC_PROG_CC([gcc-16 gcc cc])
 AC_USE_SYSTEM_EXTENSIONS
 AC_PROG_AWK
 AC_PROG_RANLIB
 AM_PROG_AR
 PKG_PROG_PKG_CONFIG
+
+# GCC 15 has all of C23 that is used here, and may be the newest cross compiler (deps/compiler.sh).
+AS_IF([test "x$cross_compiling" = xyes], [gcc_min=15], [gcc_min=16])
+AC_MSG_CHECKING([whether $CC is GCC $gcc_min or clang 22, or later])
+AC_COMPILE_IFELSE([AC_LANG_SOURCE([[
+#if defined __clang__ ? __clang_major__ < 22 : __GNUC__ < $gcc_min
+#error too old
+#endif
+int x;]])], [AC_MSG_RESULT([yes])],
+  [AC_MSG_RESULT([no])
+   AC_MSG_ERROR([AvowDB needs GCC $gcc_min or later, and $CC is older: name one with CC=, or run deps/install.sh])])
 
 AC_ARG_ENABLE([sanitizers],
   [AS_HELP_STRING([--enable-sanitizers=LIST], [build with -fsanitize=LIST, e.g. address,undefined or thread])],
@@ -33,16 +44,11 @@ AC_ARG_WITH([systemdsystemunitdir],
 AM_CONDITIONAL([HAVE_SYSTEMD], [test "x$with_systemdsystemunitdir" != xno])
 AC_SUBST([systemdsystemunitdir], [$with_systemdsystemunitdir])
 
-AVOW_CFLAGS="-std=gnu11 -ffp-contract=off -fno-strict-aliasing -fno-omit-frame-pointer"
+AVOW_CFLAGS="-std=gnu23 -ffp-contract=off -fno-strict-aliasing -fno-omit-frame-pointer"
 AVOW_CFLAGS="$AVOW_CFLAGS -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla"
-# These are never just a newer compiler's opinion.
-AVOW_CFLAGS="$AVOW_CFLAGS -Werror=implicit-function-declaration -Werror=incompatible-pointer-types"
-AVOW_CFLAGS="$AVOW_CFLAGS -Werror=int-conversion -Werror=return-type"
-# Arrays of bytes are filled from string literals, without the NUL: GCC 15 warns of that.
-avow_cflags=$CFLAGS
-CFLAGS="$CFLAGS -Wunterminated-string-initialization -Werror"
-AC_COMPILE_IFELSE([AC_LANG_SOURCE([[int x;]])], [AVOW_CFLAGS="$AVOW_CFLAGS -Wno-unterminated-string-initialization"])
-CFLAGS=$avow_cflags
+# Without this, GCC clears only the first member of a union that is initialized with {0}. clang clears all.
+AC_CHECK_DECL([__clang__], [], [AVOW_CFLAGS="$AVOW_CFLAGS -fzero-init-padding-bits=all"])
+AVOW_CFLAGS="$AVOW_CFLAGS -Werror=return-type"
 AS_IF([test "x$enable_werror" = xyes], [AVOW_CFLAGS="$AVOW_CFLAGS -Werror"])
 AVOW_LDFLAGS="-rdynamic"
 AS_IF([test "x$enable_sanitizers" != xno && test "x$enable_sanitizers" != x],

@@ -16,7 +16,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +31,7 @@
 #define PATIENCE_S 2      /* for a question to come, and for its answer to be taken */
 #define LOOK_MS 2000      /* how often it looks whether SOCKET is still there */
 
-static _Noreturn void die(const char *what, const char *about)
+[[noreturn]] static void die(const char *what, const char *about)
 {
     fprintf(stderr, "keeper: %s %s: %s\n", what, about, strerror(errno));
     exit(1);

@@ -461,7 +461,7 @@ enum status http_open(struct server *s, struct http **http, struct error *e)
 }
 
 /* As was ordered. Process 1 of a container is spared by the kernel: it ends as abruptly. */
-static _Noreturn void die(void)
+[[noreturn]] static void die(void)
 {
     kill(getpid(), SIGKILL);
     _exit(128 + SIGKILL);

@@ -23,7 +23,7 @@ struct server;
 
 /* Listens on http-port, and becomes the server's guest; *http NULL when the port is 0. After
  * server_open(). */
-enum status http_open(struct server *s, struct http **http, struct error *e) MUST_CHECK;
+enum status http_open(struct server *s, struct http **http, struct error *e);
 /* Starts the thread. */
 void http_start(struct http *h);
 /* Ends it, answers what is under way with an error. Before server_close(). */

@@ -3,7 +3,6 @@
 #ifndef ADMIN_HTTP_CHAOS_H
 #define ADMIN_HTTP_CHAOS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct call;

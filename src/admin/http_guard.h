@@ -12,7 +12,6 @@
 #ifndef ADMIN_HTTP_GUARD_H
 #define ADMIN_HTTP_GUARD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define GUARD_SEATS 256

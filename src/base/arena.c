@@ -5,7 +5,7 @@
 
 #include "base/arena.h"
 
-#include <stdalign.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 #include "base/panic.h"
@@ -74,7 +74,7 @@ void arena_reset(struct arena *a)
 void *arena_alloc(struct arena *a, size_t size)
 {
     size_t rounded;
-    const bool overflow = __builtin_add_overflow(size, ALIGNMENT - 1, &rounded);
+    const bool overflow = ckd_add(&rounded, size, ALIGNMENT - 1);
     CHECK(!overflow);
     rounded &= ~(ALIGNMENT - 1);
     if (a->next == NULL || rounded > (size_t)(a->end - a->next))

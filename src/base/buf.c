@@ -9,6 +9,7 @@
 #include "base/buf.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -48,7 +49,7 @@ static void grow(struct buf *b, size_t needed)
 void buf_make_room(struct buf *b, size_t size)
 {
     size_t needed;
-    const bool overflow = __builtin_add_overflow(b->size, size, &needed);
+    const bool overflow = ckd_add(&needed, b->size, size);
     CHECK(!overflow);
     if (needed > b->capacity || b->start < b->size) { /* nearly full of bytes in use: double */
         grow(b, needed);

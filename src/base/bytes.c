@@ -2,6 +2,8 @@
 
 #include "base/bytes.h"
 
+#include <stdckdint.h>
+
 static uint8_t lower(uint8_t c)
 {
     return c >= 'A' && c <= 'Z' ? (uint8_t)(c + ('a' - 'A')) : c;
@@ -39,8 +41,7 @@ bool bytes_to_uint64(struct bytes b, uint64_t *value)
     }
     if (b.size == 20) {
         const unsigned digit = (unsigned)digits[19] - '0';
-        if (digit > 9 || __builtin_mul_overflow(sum, 10u, &sum) ||
-            __builtin_add_overflow(sum, digit, &sum))
+        if (digit > 9 || ckd_mul(&sum, sum, 10u) || ckd_add(&sum, sum, digit))
             return false;
     }
     *value = sum;

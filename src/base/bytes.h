@@ -3,7 +3,6 @@
 #ifndef BASE_BYTES_H
 #define BASE_BYTES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -24,7 +23,7 @@ struct bytes {
 #define CHOOSE(order, a, b, n) CHOOSE_NUMBERED(order, a, b, n)
 #define CHOOSE_NUMBERED(order, a, b, n)                                  \
     ({                                                                   \
-        const __typeof__(1 ? (a) : (b)) first##n = (a), second##n = (b); \
+        const typeof(1 ? (a) : (b)) first##n = (a), second##n = (b); \
         first##n order second##n ? first##n : second##n;                 \
     })
 #define ARRAY_COUNT(array) (sizeof(array) / sizeof(*(array)))

@@ -14,7 +14,7 @@
 enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR, LOG_OFF };
 
 /* path NULL or "" means stderr. Starts the writer thread. */
-enum status log_open(const char *path, enum log_level level, struct error *e) MUST_CHECK;
+enum status log_open(const char *path, enum log_level level, struct error *e);
 /* From now on lines go to syslog, too; neither waits for the other. Once in a process. ident is
  * kept. facility: one of syslog.h's. */
 void log_to_syslog(const char *ident, int facility);

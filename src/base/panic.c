@@ -9,7 +9,7 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,8 +26,8 @@
 static _Atomic(void (*)(void *context, const char *message)) panic_hook;
 static void *panic_context;
 static atomic_flag hook_called = ATOMIC_FLAG_INIT;
-static _Thread_local bool panicking;
-static _Thread_local struct {
+static thread_local bool panicking;
+static thread_local struct {
     const char *what;
     uint64_t number;
 } note;
@@ -206,7 +206,7 @@ char *xstrdup(const char *text)
 void *xreserve(size_t count, size_t size)
 {
     size_t bytes;
-    if (__builtin_mul_overflow(count, size, &bytes) || bytes < MAPPED_BYTES_MIN)
+    if (ckd_mul(&bytes, count, size) || bytes < MAPPED_BYTES_MIN)
         return xcalloc(count, size);
     void *data = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);

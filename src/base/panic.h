@@ -10,8 +10,7 @@
 #include "base/status.h"
 
 /* Writes the message and a backtrace to stderr and the log, runs the hook, aborts. */
-void panic_at(const char *file, int line, const char *format, ...)
-    __attribute__((noreturn)) PRINTF_LIKE(3, 4);
+[[noreturn]] void panic_at(const char *file, int line, const char *format, ...) PRINTF_LIKE(3, 4);
 
 #define panic(...) panic_at(__FILE__, __LINE__, __VA_ARGS__)
 

@@ -4,7 +4,6 @@
 #ifndef BASE_QUEUE_H
 #define BASE_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct queue_node {

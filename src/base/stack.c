@@ -3,7 +3,6 @@
 #include "base/stack.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -30,8 +29,8 @@ struct visit {
     size_t home_size;
 };
 
-static _Thread_local uintptr_t first_frame; /* of the outermost call on this stack; 0: none */
-static _Thread_local struct visit *visit;   /* makecontext() passes no pointers */
+static thread_local uintptr_t first_frame; /* of the outermost call on this stack; 0: none */
+static thread_local struct visit *visit;   /* makecontext() passes no pointers */
 
 static void arrive(void)
 {

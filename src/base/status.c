@@ -6,14 +6,27 @@
 #include <stddef.h>
 #include <stdio.h>
 
-enum status fail(struct error *e, enum status status, const char *format, ...)
+static void fill(struct error *e, enum status status, const char *format, va_list args)
 {
     if (e == NULL)
-        return status;
+        return;
     e->status = status;
+    vsnprintf(e->text, sizeof(e->text), format, args);
+}
+
+void error_set(struct error *e, enum status status, const char *format, ...)
+{
     va_list args;
     va_start(args, format);
-    vsnprintf(e->text, sizeof(e->text), format, args);
+    fill(e, status, format, args);
+    va_end(args);
+}
+
+enum status fail(struct error *e, enum status status, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    fill(e, status, format, args);
     va_end(args);
     return status;
 }

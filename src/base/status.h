@@ -6,7 +6,8 @@
 #ifndef BASE_STATUS_H
 #define BASE_STATUS_H
 
-enum status {
+/* The compiler warns of each status that a caller drops. */
+enum [[nodiscard]] status {
     STATUS_OK = 0,
     STATUS_NOT_FOUND,
     STATUS_BUSY,        /* a limit is reached: try again later */
@@ -30,10 +31,11 @@ struct error {
     char text[ERROR_TEXT_MAX];
 };
 
-#define MUST_CHECK __attribute__((warn_unused_result))
 #define PRINTF_LIKE(text, first) __attribute__((__format__(__printf__, text, first)))
 
-/* Fills *e (unless NULL) and returns status, for "return fail(e, STATUS_IO, ...)". */
+/* Fills *e, unless it is NULL. */
+void error_set(struct error *e, enum status status, const char *format, ...) PRINTF_LIKE(3, 4);
+/* The same, and returns status, for "return fail(e, STATUS_IO, ...)". */
 enum status fail(struct error *e, enum status status, const char *format, ...) PRINTF_LIKE(3, 4);
 
 /* The status in plain words, e.g. "not found"; never NULL. */

@@ -4,7 +4,6 @@
 #define BASE_THREAD_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* run(context) in a thread of that name (15 bytes at most). Signals, but for faults, do not come

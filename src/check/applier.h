@@ -12,12 +12,12 @@
 struct applier;
 
 enum status applier_open(const char *dir, const uint8_t hash_key[static SIPHASH_KEY_SIZE],
-                         struct applier **applier, struct error *e) MUST_CHECK;
+                         struct applier **applier, struct error *e);
 /* index follows the last applied one. An entry that would end a node ends this process. */
 enum status applier_apply(struct applier *a, uint64_t index, const struct log_entry *entry,
-                          struct error *e) MUST_CHECK;
+                          struct error *e);
 /* Makes all that was applied durable. */
-enum status applier_sync(struct applier *a, struct error *e) MUST_CHECK;
+enum status applier_sync(struct applier *a, struct error *e);
 void applier_close(struct applier *a); /* NULL is fine */
 
 #endif

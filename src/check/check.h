@@ -33,14 +33,13 @@ struct node_dir {
 };
 
 /* read_only false: the log is opened for a change, which counts a life. */
-enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only,
-                          struct error *e) MUST_CHECK;
+enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only, struct error *e);
 #define REMAINS_TRIES 3 /* of a read that fails: a dying disk often gives it at the next */
 
 /* For a log that may be damaged or gone: it is opened unchecked, or .log is NULL and *log_error
  * says why. Of .recovered the hash key is always there. */
 enum status node_dir_open_remains(struct node_dir *n, const char *dir, struct error *log_error,
-                                  struct error *e) MUST_CHECK;
+                                  struct error *e);
 void node_dir_close(struct node_dir *n);
 
 /* The term of the entry at index, 0: not in the log. */
@@ -95,7 +94,7 @@ int check_restore(const struct restore_options *options);
 int check_log_of_backup(const char *backup, const struct log_options *options);
 /* Whether path is a backup or a series: then verify means that. */
 enum backup_kind { BACKUP_NONE, BACKUP_ONE, BACKUP_SERIES };
-enum status backup_kind_of(const char *path, enum backup_kind *kind, struct error *e) MUST_CHECK;
+enum status backup_kind_of(const char *path, enum backup_kind *kind, struct error *e);
 /* archive: NULL, or an archive-dir that is verified with it. */
 int check_verify_backup(const char *path, enum backup_kind kind, const char *archive);
 /* "2026-11-29T01:02:03.004Z". */

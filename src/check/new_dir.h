@@ -35,14 +35,13 @@ struct new_dir {
 
 /* dir must be empty or not there. state: where it ends; index 0 = it has applied nothing. */
 enum status new_dir_begin(struct new_dir *d, const char *dir, const struct log_reset *state,
-                          struct error *e) MUST_CHECK;
+                          struct error *e);
 /* The next entry. Those before new_dir_begin_log() are not kept: the caller applies them. */
-enum status new_dir_add(struct new_dir *d, const struct log_entry *entry,
-                        struct error *e) MUST_CHECK;
+enum status new_dir_add(struct new_dir *d, const struct log_entry *entry, struct error *e);
 enum status new_dir_begin_log(struct new_dir *d, uint64_t node, const uint8_t *hash_key,
-                              struct error *e) MUST_CHECK;
+                              struct error *e);
 /* clock_ms: of the log at its last entry. */
-enum status new_dir_commit(struct new_dir *d, uint64_t clock_ms, struct error *e) MUST_CHECK;
+enum status new_dir_commit(struct new_dir *d, uint64_t clock_ms, struct error *e);
 /* Prints how to go on. */
 void new_dir_tell(const struct new_dir *d);
 /* Removes what was not committed. */

@@ -21,15 +21,15 @@ struct restore_log {
     uint64_t next;          /* of the entry that comes next */
 };
 
-enum status restore_log_open(struct restore_log *l, const char *dir, struct error *e) MUST_CHECK;
+enum status restore_log_open(struct restore_log *l, const char *dir, struct error *e);
 /* An archive-dir, or that of one node in it. NOT_FOUND: it has no segment of the cluster. */
-enum status restore_log_archive(struct restore_log *l, const char *dir, struct error *e) MUST_CHECK;
+enum status restore_log_archive(struct restore_log *l, const char *dir, struct error *e);
 void restore_log_close(struct restore_log *l);
 
 void restore_log_seek(struct restore_log *l, uint64_t index);
 /* The next entry, borrowed until the next call. NOT_FOUND: no source has it; first_behind is then
  * where the next segment begins, 0 = there is none. CORRUPT: all that have it are damaged. */
 enum status restore_log_next(struct restore_log *l, const struct segment_entry **entry,
-                             uint64_t *first_behind, struct error *e) MUST_CHECK;
+                             uint64_t *first_behind, struct error *e);
 
 #endif

@@ -15,7 +15,6 @@ struct restore_point {
 };
 
 /* Reads all entries up to the point: it fails if one is missing or damaged. */
-enum status restore_point_find(struct restore_point *p, struct restore_source *s,
-                               struct error *e) MUST_CHECK;
+enum status restore_point_find(struct restore_point *p, struct restore_source *s, struct error *e);
 
 #endif

@@ -17,7 +17,7 @@ struct restore_source {
 
 /* Borrows wanted. Close it also after a failure. */
 enum status restore_source_open(struct restore_source *s, const struct restore_options *wanted,
-                                struct error *e) MUST_CHECK;
+                                struct error *e);
 /* The log without the backup's own segments. It borrows the sources: clear only its segment. */
 struct restore_log restore_source_archive(const struct restore_source *s);
 void restore_source_close(struct restore_source *s);

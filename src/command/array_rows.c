@@ -67,8 +67,8 @@ bool array_get(struct object *array, uint64_t index, struct bytes *value)
 bool array_put(struct object *array, uint64_t index, struct bytes value)
 {
     uint8_t key[sizeof(index)];
-    const struct bytes subkey = bytes_of(key, sizeof(key));
     put_be64(key, index);
+    const struct bytes subkey = bytes_of(key, sizeof(key));
     CHECK(index <= ARRAY_INDEX_MAX);
     if (index < array_length(array))
         return object_put(array, SPACE_ELEMENT, subkey, value);

@@ -1,5 +1,7 @@
 /* bitfield.c -- BITFIELD: several operations on integers of 1 to 64 bits, in one command. */
 
+#include <stdckdint.h>
+
 #include "command/bits.h"
 #include "command/table.h"
 
@@ -116,7 +118,7 @@ static int compare_to_limits(const struct field *f, int64_t value, int64_t incre
     if (!f->is_signed && value < 0)
         return 1;
     int64_t sum;
-    if (__builtin_add_overflow(value, increment, &sum))
+    if (ckd_add(&sum, value, increment))
         return increment > 0 ? 1 : -1;
     return (sum > *max) - (sum < *min);
 }

@@ -1,6 +1,7 @@
 /* bitmap.c -- bits within strings: SETBIT, GETBIT, BITCOUNT, BITPOS, BITOP. Bit 0 is the highest of
  * byte 0. Long strings are read in pieces, and of them only those that a range asks for. */
 
+#include <stdckdint.h>
 #include <stdlib.h>
 
 #include "base/panic.h"
@@ -22,7 +23,7 @@ bool arg_bit_offset(struct exec *x, uint32_t n, int bits, uint64_t *offset)
         text = bytes_from(text, 1);
     int64_t parsed;
     if (!bytes_to_int64(text, &parsed) ||
-        (counts_fields && __builtin_mul_overflow(parsed, bits, &parsed)) || parsed < 0 ||
+        (counts_fields && ckd_mul(&parsed, parsed, bits)) || parsed < 0 ||
         (uint64_t)parsed >> 3 >= string_size_max(x)) {
         reply_error(x, "ERR bit offset is not an integer or out of range");
         return false;
@@ -406,7 +407,7 @@ static void combine_words(struct combination c, size_t at, const bit_word *from,
 /* One source more; shorter ones go on with zeros. */
 static void combine(struct combination c, struct object *source, bool is_first)
 {
-    _Static_assert(PIECE_SIZE % TOUCHED_BYTES == 0, "pieces are charged as the whole string is");
+    static_assert(PIECE_SIZE % TOUCHED_BYTES == 0, "pieces are charged as the whole string is");
     const size_t size = source->type == TYPE_NONE ? 0 : object_string_size(source);
     size_t at = 0;
     while (WORD_SIZE * at < size) {

@@ -1,5 +1,7 @@
 /* counter.c -- INCR and its kin: numbers in strings. */
 
+#include <stdckdint.h>
+
 #include "command/decimal.h"
 #include "command/string.h"
 #include "command/table.h"
@@ -17,7 +19,7 @@ static void add(struct exec *x, int64_t increment)
         reply_not_an_integer(x);
         return;
     }
-    if (__builtin_add_overflow(value, increment, &value)) {
+    if (ckd_add(&value, value, increment)) {
         object_close(&o);
         reply_error(x, "ERR increment or decrement would overflow");
         return;

@@ -1,6 +1,8 @@
 /* counter_bounded.c -- INCREX: a counter with bounds and an expiry in one command, as for limits of
  * rates. */
 
+#include <stdckdint.h>
+
 #include "command/decimal.h"
 #include "command/string.h"
 #include "command/table.h"
@@ -141,12 +143,12 @@ static bool add_whole(struct exec *x, const struct increx *o, const struct whole
         reply_not_an_integer(x);
         return false;
     }
-    const bool overflows = __builtin_add_overflow(value, w->by, &sum);
+    const bool overflows = ckd_add(&sum, value, w->by);
     if (overflows)
         sum = w->by > 0 ? INT64_MAX : INT64_MIN;
     out->is_refused = !o->saturates && (overflows || sum < w->low || sum > w->high);
     sum = out->is_refused ? value : MIN(MAX(sum, w->low), w->high);
-    if (__builtin_sub_overflow(sum, value, &applied)) {
+    if (ckd_sub(&applied, sum, value)) {
         reply_error(x, "ERR applied increment would overflow");
         return false;
     }

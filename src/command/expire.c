@@ -1,5 +1,7 @@
 /* expire.c -- deadlines of keys: setting, reading, taking off. */
 
+#include <stdckdint.h>
+
 #include "command/args.h"
 #include "command/table.h"
 
@@ -39,8 +41,7 @@ static bool parse_when(struct exec *x, bool seconds, bool relative, int64_t *whe
     if (!arg_int64(x, 2, when))
         return false;
     const int64_t now = relative ? (int64_t)keyspace_now(x->keyspace) : 0;
-    if ((seconds && __builtin_mul_overflow(*when, 1000, when)) ||
-        __builtin_add_overflow(*when, now, when)) {
+    if ((seconds && ckd_mul(when, *when, 1000)) || ckd_add(when, *when, now)) {
         reply_errorf(x, "ERR invalid expire time in '%s' command", x->command->name);
         return false;
     }

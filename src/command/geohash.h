@@ -13,7 +13,6 @@
 #ifndef COMMAND_GEOHASH_H
 #define COMMAND_GEOHASH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

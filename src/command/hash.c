@@ -2,6 +2,8 @@
 
 #include "command/hash.h"
 
+#include <stdckdint.h>
+
 #include "command/decimal.h"
 #include "command/elements.h"
 #include "command/long_read.h"
@@ -100,7 +102,7 @@ static void hincrby(struct exec *x)
         return;
     if (object_get(&hash, SPACE_FIELD, x->args[2], &old) && !bytes_to_int64(old, &value)) {
         reply_error(x, "ERR hash value is not an integer");
-    } else if (__builtin_add_overflow(value, increment, &value)) {
+    } else if (ckd_add(&value, value, increment)) {
         reply_error(x, "ERR increment or decrement would overflow");
     } else {
         char digits[INT64_DIGITS];

@@ -6,6 +6,7 @@
  * Redis's table takes 4 bytes a cell, and it refuses one above proto-max-bulk-len. Limit and
  * charges here are by that size too. */
 
+#include <stdckdint.h>
 #include <stdlib.h>
 
 #include "base/panic.h"
@@ -64,7 +65,7 @@ static bool table_fits(struct exec *x, size_t a_size, size_t b_size)
         return false;
     }
     size_t bytes;
-    if (__builtin_mul_overflow((a_size + 1) * (b_size + 1), sizeof(uint32_t), &bytes) ||
+    if (ckd_mul(&bytes, (a_size + 1) * (b_size + 1), sizeof(uint32_t)) ||
         bytes > x->settings->proto_max_bulk_len) {
         reply_error(x, "ERR Insufficient memory, transient memory for LCS exceeds "
                        "proto-max-bulk-len");

@@ -35,6 +35,7 @@ void patch_add(const struct exec *x, struct object *o, const char *form, ...)
     va_list args;
     if (!patch_is_wanted(x, o))
         return;
+    /* NOLINTBEGIN(clang-analyzer-security.VAList): it does not know the va_start of C23 */
     va_start(args, form);
     for (; *form != '\0' && strcmp(form, "%*") != 0; count++) {
         const size_t size = strcspn(form, " ");
@@ -55,6 +56,7 @@ void patch_add(const struct exec *x, struct object *o, const char *form, ...)
     if (*form != '\0')
         rest = va_arg(args, uint32_t);
     va_end(args);
+    /* NOLINTEND(clang-analyzer-security.VAList) */
     resp_array(&o->patch, count + x->arg_count - rest);
     buf_append_bytes(&o->patch, buf_bytes(&words));
     for (; rest < x->arg_count; rest++)

@@ -1,6 +1,7 @@
 /* rdb_read.c -- payloads read. */
 
 #include <math.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 #include "base/crc64.h"
@@ -189,7 +190,7 @@ static bool read_timed(struct rdb_source *s)
             !rdb_read_string(s, &pair[1]))
             return false;
         uint64_t deadline = 0;
-        const bool is_too_far = after > 0 && __builtin_add_overflow(first, after - 1, &deadline);
+        const bool is_too_far = after > 0 && ckd_add(&deadline, first, after - 1);
         if (!rdb_corrupt_unless(s, !is_too_far) || !add_timed(s, pair, deadline))
             return false;
     }

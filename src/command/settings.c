@@ -5,6 +5,8 @@
 
 #include "command/settings.h"
 
+#include <stdckdint.h>
+
 #include "base/panic.h"
 #include "command/command.h"
 #include "command/room.h"
@@ -91,15 +93,14 @@ bool memory_size_parse(struct bytes text, uint64_t *size)
         const uint8_t c = bytes_data(text)[digits];
         if (c < '0' || c > '9')
             break;
-        if (__builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, c - '0', &number))
+        if (ckd_mul(&number, number, 10) || ckd_add(&number, number, c - '0'))
             return false;
     }
     if (digits == 0)
         return false;
     for (size_t i = 0; i < ARRAY_COUNT(units); i++)
         if (bytes_equal_nocase_string(bytes_from(text, digits), units[i].unit))
-            return !__builtin_mul_overflow(number, units[i].factor, size);
+            return !ckd_mul(size, number, units[i].factor);
     return false;
 }
 

@@ -1,6 +1,8 @@
 /* stream_reclaim.c -- XREADGROUP CLAIM: entries that were pending for long go to the consumer that
  * asks, before anything new; those that were released first. */
 
+#include <stdckdint.h>
+
 #include "command/room.h"
 #include "command/stream_read.h"
 
@@ -18,7 +20,7 @@ void reply_delivered(struct exec *x, struct stream_id id, struct bytes value, in
 static uint64_t due_at(const struct stream_pending *p, int64_t idle_min_ms)
 {
     int64_t due_ms;
-    if (__builtin_add_overflow(p->delivered_ms, idle_min_ms, &due_ms))
+    if (ckd_add(&due_ms, p->delivered_ms, idle_min_ms))
         return UINT64_MAX;
     return (uint64_t)MAX(due_ms, 1);
 }

@@ -119,8 +119,11 @@ uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
         if (t->limit > 0 && deleted + n.count > t->limit)
             break;
         if (stream_trim_takes_node(s, t, &n)) {
-            if (deleted == 0 && (deleted = delete_span(s, t, n.first)) > 0)
-                continue;
+            if (deleted == 0) {
+                deleted = delete_span(s, t, n.first);
+                if (deleted > 0)
+                    continue;
+            }
             const uint64_t gone = delete_first(s, NULL, n.count);
             CHECK(gone == n.count);
             deleted += gone;

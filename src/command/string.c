@@ -2,6 +2,8 @@
 
 #include "command/string.h"
 
+#include <stdckdint.h>
+
 #include "command/bits.h"
 #include "command/long_read.h"
 #include "command/room.h"
@@ -37,7 +39,7 @@ uint64_t string_size_max(const struct exec *x)
 bool string_may_grow(struct exec *x, size_t size, size_t more)
 {
     size_t total;
-    if (!__builtin_add_overflow(size, more, &total) && total <= string_size_max(x))
+    if (!ckd_add(&total, size, more) && total <= string_size_max(x))
         return true;
     reply_error(x, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
     return false;
@@ -49,8 +51,8 @@ bool arg_deadline(struct exec *x, uint32_t n, bool seconds, bool relative, uint6
     if (!arg_int64(x, n, &when))
         return false;
     const int64_t now = (int64_t)keyspace_now(x->keyspace);
-    if (when > 0 && !(seconds && __builtin_mul_overflow(when, 1000, &when)) &&
-        !(relative && __builtin_add_overflow(when, now, &when))) {
+    if (when > 0 && !(seconds && ckd_mul(&when, when, 1000)) &&
+        !(relative && ckd_add(&when, when, now))) {
         *deadline_ms = (uint64_t)when;
         return true;
     }

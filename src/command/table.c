@@ -141,7 +141,7 @@ static bool is_called(const struct command *c, struct bytes name)
 
 static const struct command *find_top(struct bytes name)
 {
-    static _Thread_local const struct command *last; /* a batch is mostly of one command */
+    static thread_local const struct command *last; /* a batch is mostly of one command */
     if (last != NULL && is_called(last, name))
         return last;
     need_table();

@@ -5,7 +5,6 @@
 
 #include "base/status.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct redisContext;
@@ -28,8 +27,7 @@ struct address {
 /* Whether text is meant as one: it begins with "SCHEME://". */
 bool is_address(const char *text);
 /* secret: a password that the text does not have; may be NULL. */
-enum status address_parse(const char *text, const char *secret, struct address *a,
-                          struct error *e) MUST_CHECK;
+enum status address_parse(const char *text, const char *secret, struct address *a, struct error *e);
 /* Connected and logged in; NULL: e says why. */
 struct redisContext *address_connect(const struct address *a, struct error *e);
 /* Why reply, which may be NULL, is not what was asked for. */

@@ -189,10 +189,10 @@ static bool has_piece(struct look *l, uint64_t before)
 /* Fields that were found may have expired since. */
 static bool has_no_others(struct look *l)
 {
-    static const char *const commands[] = {
-        [TYPE_STRING] = "STRLEN", [TYPE_LIST] = "LLEN", [TYPE_SET] = "SCARD",
-        [TYPE_ZSET] = "ZCARD",    [TYPE_HASH] = "HLEN", [TYPE_STREAM] = "XLEN",
-        [TYPE_ARRAY] = "ARCOUNT"};
+    static const char *const commands[] = {[TYPE_STRING] = "STRLEN", [TYPE_LIST] = "LLEN",
+                                           [TYPE_SET] = "SCARD",     [TYPE_ZSET] = "ZCARD",
+                                           [TYPE_HASH] = "HLEN",     [TYPE_STREAM] = "XLEN",
+                                           [TYPE_ARRAY] = "ARCOUNT"};
     if (!ask(l, commands[l->v->type], REDIS_REPLY_INTEGER))
         return false;
     const uint64_t length = (uint64_t)l->reply->integer;

@@ -39,7 +39,7 @@ static bool read_manifest(const char *path, struct file_list *list, struct error
         return REFUSE(e, "%s: %s", path, strerror(errno));
     bool right = true;
     while (right && fgets(line, sizeof(line), manifest) != NULL) {
-        if (*line == '#' || line[strspn(line, " \t\r\n")] == '\0')
+        if (*line == '#' || strspn(line, " \t\r\n") == strlen(line))
             continue;
         right = (sscanf(line, "file \"%511[^\"]\" seq %*u type %c", file, &type) == 2 ||
                  sscanf(line, "file %511s seq %*u type %c", file, &type) == 2) &&

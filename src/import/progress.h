@@ -3,7 +3,6 @@
 #ifndef IMPORT_PROGRESS_H
 #define IMPORT_PROGRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct progress {

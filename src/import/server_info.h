@@ -3,8 +3,6 @@
 #ifndef IMPORT_SERVER_INFO_H
 #define IMPORT_SERVER_INFO_H
 
-#include <stdbool.h>
-
 struct redisContext;
 
 /* All zero if it does not say: a user may lack the right, a proxy the command. */

@@ -40,7 +40,7 @@ struct spool_end {
 /* From now on, what comes on the socket fd is read from end->fd, with the same timeout. fd is still
  * there to write to. */
 enum status spool_open(const struct spool_options *options, int fd, struct spool_end *end,
-                       struct error *e) MUST_CHECK;
+                       struct error *e);
 /* Whether a read would not have to wait for the source. */
 bool spool_has_more(const struct spool_end *end);
 /* Frees all but the descriptor; it may never have been opened. */

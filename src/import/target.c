@@ -193,7 +193,7 @@ static void forget(struct request *r)
 
 static bool is_in_sample(const struct target *t, struct bytes name)
 {
-    static const uint8_t key[SIPHASH_KEY_SIZE] = "some of the keys";
+    [[gnu::nonstring]] static const uint8_t key[SIPHASH_KEY_SIZE] = "some of the keys";
     return t->o.verify == VERIFY_ALL ||
            (t->o.verify == VERIFY_SAMPLE && siphash(key, name) % SAMPLE == 0);
 }

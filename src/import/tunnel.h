@@ -6,8 +6,6 @@
 #ifndef IMPORT_TUNNEL_H
 #define IMPORT_TUNNEL_H
 
-#include <stdbool.h>
-
 #include "base/status.h"
 
 struct tunnel_options {
@@ -22,6 +20,6 @@ struct tunnel_options {
  * tunnel's from now on, in any case. *end: the socket to talk to, which ends the tunnel when it is
  * closed. The handshake waits as long as a read of fd does. */
 enum status tunnel_open(const struct tunnel_options *options, const char *host, int fd, int *end,
-                        struct error *e) MUST_CHECK;
+                        struct error *e);
 
 #endif

@@ -60,7 +60,7 @@ static size_t lines_size(const struct access *a)
 /* Pages that no key has come to yet take no memory. */
 static void make_lines(struct access *a, uint32_t line_bits)
 {
-    _Static_assert(sizeof(struct line) == LINE_SIZE, "a line is a line of the processor's cache");
+    static_assert(sizeof(struct line) == LINE_SIZE, "a line is a line of the processor's cache");
     a->line_bits = line_bits;
     a->memory = xcalloc(1, lines_size(a) + LINE_SIZE);
     const uintptr_t at = (uintptr_t)a->memory;

@@ -49,7 +49,7 @@ void cache_free(struct cache *c);
 void cache_reset(struct cache *c, struct kv *kv);
 void cache_resize(struct cache *c, size_t size_bytes);
 /* The store cannot be read: ends the process with what to do about it. */
-void cache_read_failed(const struct error *e) __attribute__((noreturn));
+[[noreturn]] void cache_read_failed(const struct error *e);
 
 /* The row's bytes, or false when there is none. Borrowed until this row changes or until the next
  * cache_turn() or cache_drop_loads(), whichever is first. */

@@ -14,7 +14,7 @@ struct key_search {
     struct found_key {
         uint64_t position;
         struct bytes name; /* borrowed until a row changes */
-    } * found;
+    } *found;
     size_t count, capacity;
 };
 

@@ -31,7 +31,7 @@ struct streaks {
 
 /* As kv_get(), of the row of an item. *steps: what a walk took for it; 0: it was looked up. */
 enum status streaks_get(struct streaks *all, struct kv *kv, struct bytes key, struct buf *value,
-                        uint64_t *steps, struct error *e) MUST_CHECK;
+                        uint64_t *steps, struct error *e);
 /* A walk sees the store as it was when it began, and holds its files: end them in their own thread,
  * before a change of the store counts. */
 void streaks_end(struct streaks *all);

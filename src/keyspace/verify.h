@@ -46,11 +46,11 @@ struct verify_pace {
  * on it; e says which row and why. STATUS_CLOSED: it was called off. */
 enum status keyspace_verify(struct kv *kv, const uint8_t hash_key[SIPHASH_KEY_SIZE],
                             const struct keyspace_forms *forms, const struct verify_pace *pace,
-                            struct error *e) MUST_CHECK;
+                            struct error *e);
 
 /* Whether the rows are ordered by this hash key, judged by the first key; without keys they are. */
 enum status keyspace_fits_hash_key(struct kv *kv, const uint8_t hash_key[SIPHASH_KEY_SIZE],
-                                   bool *fits, struct error *e) MUST_CHECK;
+                                   bool *fits, struct error *e);
 
 /* Looks another row of the state up; false: it is not there. */
 bool keyspace_verify_get(struct verify *v, struct bytes key, struct buf *value);

@@ -46,31 +46,30 @@ void backup_manifest_encode(const struct backup_manifest *m, struct buf *to);
 bool backup_manifest_decode(struct bytes encoded, struct backup_manifest *m);
 /* NOT_FOUND: the directory has none, hence is no whole backup. */
 enum status backup_manifest_read(struct disk *disk, const char *backup, struct backup_manifest *m,
-                                 struct error *e) MUST_CHECK;
+                                 struct error *e);
 /* NULL: it has no file of that name and size. */
 const struct backup_file *backup_manifest_find(const struct backup_manifest *m, const char *name,
                                                uint64_t size);
 
 /* The numbers of the whole backups of a series, rising, as uint64_t in *numbers. NOT_FOUND: dir is
  * no series. */
-enum status backup_list(struct disk *disk, const char *dir, struct buf *numbers,
-                        struct error *e) MUST_CHECK;
+enum status backup_list(struct disk *disk, const char *dir, struct buf *numbers, struct error *e);
 /* Of all numbered directories, whole or not; 0: there is none. */
 enum status backup_highest_number(struct disk *disk, const char *dir, uint64_t *highest,
-                                  struct error *e) MUST_CHECK;
+                                  struct error *e);
 /* CORRUPT: the directory with the highest number lies behind these, and is not whole. */
 enum status backup_check_newest(struct disk *disk, const char *dir, const struct buf *numbers,
-                                struct error *e) MUST_CHECK;
+                                struct error *e);
 enum status backup_path(const char *dir, uint64_t number, char path[static DISK_PATH_MAX],
-                        struct error *e) MUST_CHECK;
+                        struct error *e);
 
 /* Fails if dir is a backup or a series, and no node has run there: one that opens it writes into
  * it, and takes its state for damaged. */
-enum status backup_refuse_as_node(struct disk *disk, const char *dir, struct error *e) MUST_CHECK;
+enum status backup_refuse_as_node(struct disk *disk, const char *dir, struct error *e);
 
 /* Reads a file of a backup, compares size and checksum; writes it to path unless that is NULL. */
 enum status backup_take(struct disk *disk, const char *backup, const struct backup_file *file,
-                        const char *path, struct error *e) MUST_CHECK;
+                        const char *path, struct error *e);
 
 /* --- making one ------------------------------------------------------------------------------- */
 
@@ -93,21 +92,21 @@ struct backup_writer {
 /* dir: absolute, neither in nor above node_dir, no symbolic link at its end; a series, empty, or
  * not there. What an earlier one left unfinished goes. .manifest.cluster and .node are set. */
 enum status backup_open(struct backup_writer *w, const char *dir, const char *node_dir,
-                        struct error *e) MUST_CHECK;
+                        struct error *e);
 /* Bytes that a file of that name and size will probably need. */
 uint64_t backup_cost(const struct backup_writer *w, const char *name, uint64_t size);
 /* The next file: name is that in the backup, from where it is now. Then steps until *done. */
 enum status backup_file_begin(struct backup_writer *w, const char *name, const char *from,
-                              struct error *e) MUST_CHECK;
+                              struct error *e);
 enum status backup_file_step(struct backup_writer *w, size_t bytes_max, bool *done,
-                             struct error *e) MUST_CHECK;
+                             struct error *e);
 /* Where segments are written; each is then reported. */
 enum status backup_log_path(const struct backup_writer *w, char path[static DISK_PATH_MAX],
-                            struct error *e) MUST_CHECK;
+                            struct error *e);
 enum status backup_log_file(struct backup_writer *w, const char *name, struct bytes content,
-                            struct error *e) MUST_CHECK;
+                            struct error *e);
 /* From here on it is there. */
-enum status backup_commit(struct backup_writer *w, struct error *e) MUST_CHECK;
+enum status backup_commit(struct backup_writer *w, struct error *e);
 /* Takes away what was written, and forgets; after commit too. */
 void backup_end(struct backup_writer *w, bool committed);
 

@@ -44,11 +44,11 @@ struct kv_range {
 /* What is found when this returns is durable, even if the process that wrote it was killed before
  * its sync. */
 enum status kv_open(struct disk *d, const struct kv_options *options, struct kv **kv,
-                    struct error *e) MUST_CHECK;
+                    struct error *e);
 
 /* Removes a database that is not open, durably; fine when there is none. Others' files in its
  * directory stay, and so does a mount point or a symbolic link. */
-enum status kv_destroy(struct disk *d, const char *path, struct error *e) MUST_CHECK;
+enum status kv_destroy(struct disk *d, const char *path, struct error *e);
 
 /* No iterator may be left. NULL is fine. */
 void kv_close(struct kv *kv);
@@ -61,7 +61,7 @@ struct kv *kv_snapshot(struct kv *kv);
 struct kv *kv_snapshot_briefly(struct kv *kv);
 
 /* The value replaces what is in *value. NOT_FOUND (and *value empty) when there is no such row. */
-enum status kv_get(struct kv *kv, struct bytes key, struct buf *value, struct error *e) MUST_CHECK;
+enum status kv_get(struct kv *kv, struct bytes key, struct buf *value, struct error *e);
 
 /* true: there is no such row, as filters in memory tell of nearly all. Never waits for the disk;
  * false says nothing. Not of a snapshot. */
@@ -91,7 +91,7 @@ struct bytes kv_iterator_value(const struct kv_iterator *i);
 /* How many deleted rows that are still on disk the last move came over; before another iterator of
  * the thread moves. */
 uint64_t kv_iterator_passed(const struct kv_iterator *i);
-enum status kv_iterator_status(const struct kv_iterator *i, struct error *e) MUST_CHECK;
+enum status kv_iterator_status(const struct kv_iterator *i, struct error *e);
 void kv_iterator_free(struct kv_iterator *i);
 
 /* Makes all changes, in order, or none; durable when it returns STATUS_OK. Where rows that were
@@ -102,8 +102,7 @@ struct kv_change {
     struct bytes key;
     struct bytes value; /* KV_PUT: the value; KV_DELETE_RANGE: its end, [key, value) */
 };
-enum status kv_write(struct kv *kv, const struct kv_change *changes, size_t count,
-                     struct error *e) MUST_CHECK;
+enum status kv_write(struct kv *kv, const struct kv_change *changes, size_t count, struct error *e);
 
 /* Gives back the disk space of deleted rows. May take long; safe beside a writer. The range must
  * have been deleted (kv_write) before, and here its end with it: RocksDB removes files whose last
@@ -112,7 +111,7 @@ enum status kv_write(struct kv *kv, const struct kv_change *changes, size_t coun
  * given back. Thoroughly: also where less is given back than is written anew. Where there is room,
  * it also puts very many files in order for reading. WAL only. */
 enum status kv_drop_range(struct kv *kv, struct kv_range range, uint64_t room, bool thoroughly,
-                          struct error *e) MUST_CHECK;
+                          struct error *e);
 
 /* All ranges (deleted first), then all rows, as one atomic and durable step. State DB only. Rows
  * come from next() by strictly rising key, borrowed until it is called again. No key is empty. */
@@ -126,7 +125,7 @@ struct kv_ingest {
     const struct kv_range *ranges; /* with an end, not before from */
     size_t range_count;
 };
-enum status kv_ingest(struct kv *kv, const struct kv_ingest *ingest, struct error *e) MUST_CHECK;
+enum status kv_ingest(struct kv *kv, const struct kv_ingest *ingest, struct error *e);
 
 enum kv_pace { KV_AT_ONCE, KV_GENTLY /* in the background, so that syncs keep their rate */ };
 
@@ -135,7 +134,7 @@ enum kv_pace { KV_AT_ONCE, KV_GENTLY /* in the background, so that syncs keep th
  * there again. Whole files go at that pace; rows that share one with others go by a compaction,
  * later. By the thread that ingests. State DB only. */
 enum status kv_give_back(struct kv *kv, const struct kv_range *ranges, size_t count,
-                         enum kv_pace pace, struct error *e) MUST_CHECK;
+                         enum kv_pace pace, struct error *e);
 
 #define KV_LEVELS 7 /* RocksDB's default */
 #define KV_ONE_LEVEL_BYTES ((uint64_t)256 << 20) /* up to here a compaction rewrites all rows */
@@ -151,17 +150,17 @@ uint64_t kv_compaction_bytes(struct kv *kv);
 
 /* Writes to a deleted file succeed, so somebody has to look. If only the WAL is gone, its rows are
  * saved from memory. STATUS_NOT_FOUND: the database is gone. Log DB only; from any one thread. */
-enum status kv_check_files(struct kv *kv, struct error *e) MUST_CHECK;
+enum status kv_check_files(struct kv *kv, struct error *e);
 
 /* Frees files that a read still held when their compaction ended; so does each kv_ingest(). */
-enum status kv_remove_dead_files(struct kv *kv, struct error *e) MUST_CHECK;
+enum status kv_remove_dead_files(struct kv *kv, struct error *e);
 
 /* Another block_cache_bytes; by any thread. */
 void kv_resize_cache(struct kv *kv, size_t bytes);
 
 /* While they are held no compaction begins, asked for or not. A change writes some kilobytes. By
  * the thread that ingests. State DB only. */
-enum status kv_hold_compactions(struct kv *kv, bool holds, struct error *e) MUST_CHECK;
+enum status kv_hold_compactions(struct kv *kv, bool holds, struct error *e);
 
 /* How long the thread that ingests should wait for each MiB, so that compactions keep up and never
  * need more than room: free bytes that they may take, negative if they have taken more. A second or
@@ -170,7 +169,7 @@ uint64_t kv_ingest_delay_us(struct kv *kv, int64_t room);
 
 /* A copy that can be opened, in a directory that must not exist yet, by hard links where that is
  * possible. Whole and durable when it returns STATUS_OK. */
-enum status kv_checkpoint(struct kv *kv, const char *path, struct error *e) MUST_CHECK;
+enum status kv_checkpoint(struct kv *kv, const char *path, struct error *e);
 
 /* Figures for INFO and metrics. */
 struct kv_stats {

@@ -80,7 +80,7 @@ struct disk_ops {
 
 /* kv_rocks.c's part of the real disk. */
 enum status kv_rocks_open(struct disk *d, const struct kv_options *options, struct kv **kv,
-                          struct error *e) MUST_CHECK;
-enum status kv_rocks_destroy(struct disk *d, const char *path, struct error *e) MUST_CHECK;
+                          struct error *e);
+enum status kv_rocks_destroy(struct disk *d, const char *path, struct error *e);
 
 #endif

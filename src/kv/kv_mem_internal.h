@@ -60,7 +60,7 @@ static inline struct kv_mem_disk *mem_of(struct disk *d)
  * may, although the caller is told STATUS_IO. */
 enum mem_access { MEM_READS, MEM_WRITES };
 enum status mem_operation(struct kv_mem_disk *m, enum mem_access access, const char *path,
-                          bool *done, struct error *e) MUST_CHECK;
+                          bool *done, struct error *e);
 
 struct mem_entry *mem_find(struct kv_mem_disk *m, const char *path);
 struct mem_entry *mem_add(struct kv_mem_disk *m, const char *path, enum mem_kind kind);
@@ -76,6 +76,6 @@ static inline struct tree *mem_newest(const struct mem_entry *entry)
 void mem_settle(struct mem_entry *entry, size_t count);
 
 enum status mem_open_kv(struct disk *d, const struct kv_options *options, struct kv **kv,
-                        struct error *e) MUST_CHECK;
+                        struct error *e);
 
 #endif

@@ -46,7 +46,7 @@ enum status rocks_failed(const char *path, char *text, struct error *e)
     else if (strstr(text, "No space left") != NULL || strstr(text, "NoSpace") != NULL ||
              strstr(text, "quota exceeded") != NULL)
         status = STATUS_NO_SPACE;
-    fail(e, status, "%.100s: %.200s", path, text);
+    error_set(e, status, "%.100s: %.200s", path, text);
     rocksdb_free(text);
     return status;
 }

@@ -210,7 +210,7 @@ static enum status take_in(struct kv_rocks *k, const char *const *files, size_t 
     *is_in_doubt = is_failed_sync(text);
     if (!*is_in_doubt)
         return rocks_read_failed(k, text, e); /* what was there before may be what is damaged */
-    fail(e, STATUS_IO, "%.100s: %.200s", k->path, text); /* also for lack of space: no retry */
+    error_set(e, STATUS_IO, "%.100s: %.200s", k->path, text); /* also for lack of space: no retry */
     rocksdb_free(text);
     return STATUS_IO;
 }

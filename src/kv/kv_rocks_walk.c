@@ -295,7 +295,7 @@ static bool prove(struct rocks_iterator *i, bool forward)
     }
     buf_clear(&found);
     if (!is_same && i->error.status == STATUS_OK && !has_failed(i))
-        fail(&i->error, STATUS_IO, "rows are read one way now, and another then");
+        error_set(&i->error, STATUS_IO, "rows are read one way now, and another then");
     if (!is_same)
         return false;
     const size_t count = !is_row ? (forward ? i->last : i->first)

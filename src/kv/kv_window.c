@@ -6,7 +6,7 @@
 
 #include "base/panic.h"
 
-_Static_assert(WINDOW_BYTES <= UINT16_MAX, "struct window_row");
+static_assert(WINDOW_BYTES <= UINT16_MAX, "struct window_row");
 
 bool window_seek(struct kv_iterator *i, struct bytes edge, bool forward, uint64_t *passed)
 {

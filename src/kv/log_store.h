@@ -43,7 +43,8 @@ struct log_store_options {
 };
 
 struct log_identity {
-    uint8_t cluster_id[16]; /* who may talk to whom: a recovered cluster is another one */
+    /* who may talk to whom: a recovered cluster is another one */
+    [[gnu::nonstring]] uint8_t cluster_id[16];
     uint8_t hash_key[16];   /* orders the rows of the state, for ever: the first cluster's id */
     uint64_t node_id; /* 0 = the directory belongs to nobody yet */
     uint64_t incarnation;
@@ -121,37 +122,37 @@ struct log_write {
  * What it reports is durable, and the boot number is one higher than ever before, and than any by
  * which this node proposed an entry of the log. */
 enum status log_store_open(const struct log_store_options *options, struct log_store **store,
-                           struct log_recovered *recovered, struct error *e) MUST_CHECK;
+                           struct log_recovered *recovered, struct error *e);
 void log_store_close(struct log_store *store); /* NULL is fine */
 /* Removes the log of the node in dir, which is not open, and its mark. */
-enum status log_store_discard(struct disk *disk, const char *dir, struct error *e) MUST_CHECK;
+enum status log_store_discard(struct disk *disk, const char *dir, struct error *e);
 
 /* Makes a new directory somebody's. Panics when it is somebody else's. */
 enum status log_store_identify(struct log_store *store, const struct log_identity *identity,
-                               struct error *e) MUST_CHECK;
+                               struct error *e);
 /* The same, in one write with the members that whoever introduced this node knew: where others may
  * be found until the log says more. Opaque. */
 enum status log_store_introduce(struct log_store *store, const struct log_identity *identity,
-                                struct bytes members, struct error *e) MUST_CHECK;
+                                struct bytes members, struct error *e);
 /* As identify, for a directory that was somebody's: only for avow-check, which makes a new cluster
  * of what is left of an old one. */
 enum status log_store_rename(struct log_store *store, const struct log_identity *identity,
-                             struct error *e) MUST_CHECK;
+                             struct error *e);
 
 /* Puts entry in the place of the one at index: only for avow-check, which takes out an entry that
  * no node survives. */
 enum status log_store_replace(struct log_store *store, uint64_t index,
-                              const struct log_entry *entry, struct error *e) MUST_CHECK;
+                              const struct log_entry *entry, struct error *e);
 
 /* For a state that knows a boot number of this node which is not below ours: ours becomes the next
  * one, *boot. Before anything is proposed. */
 enum status log_store_outlive(struct log_store *store, uint64_t known, uint64_t *boot,
-                              struct error *e) MUST_CHECK;
+                              struct error *e);
 
 /* All writes, in order, as one atomic, synced batch. After an error the store takes no more writes:
  * nobody knows what is on the disk (D16). Entries that do not fit the log panic. */
 enum status log_store_write(struct log_store *store, const struct log_write *writes, size_t count,
-                            struct error *e) MUST_CHECK;
+                            struct error *e);
 
 /* Reads entries from .. to, at most bytes_max of payload, but always one. They replace what is in
  * *block. STATUS_NOT_FOUND: from is compacted away or not written yet. After any error the block
@@ -168,23 +169,22 @@ struct log_block {
     struct buf scratch; /* empty between reads */
 };
 enum status log_store_read(struct log_store *store, const struct log_range *range,
-                           struct log_block *block, struct error *e) MUST_CHECK;
+                           struct log_block *block, struct error *e);
 void log_block_clear(struct log_block *block); /* { 0 } is empty */
 
 /* Drops all entries up to index, whose term is given: a write with compact_index alone. */
 enum status log_store_compact(struct log_store *store, uint64_t index, uint64_t term,
-                              struct error *e) MUST_CHECK;
+                              struct error *e);
 
 /* Gives the space of what was durably dropped back to the disk. May take long, and up to room bytes
  * meanwhile: STATUS_NO_SPACE where that is too little, try again later. Thoroughly: for who has
  * nothing else to write. */
 enum status log_store_reclaim(struct log_store *store, uint64_t room, bool thoroughly,
-                              struct error *e) MUST_CHECK;
+                              struct error *e);
 
 /* Bytes that its disk still takes. STATUS_NOT_FOUND: the log was deleted or moved while it is open
  * (kv_check_files()). From any one thread, beside the writer. */
-enum status log_store_space(struct log_store *store, uint64_t *free_bytes,
-                            struct error *e) MUST_CHECK;
+enum status log_store_space(struct log_store *store, uint64_t *free_bytes, struct error *e);
 
 /* The log starts anew behind a snapshot: a write with reset_index, config and hard state alone. */
 struct log_reset {
@@ -193,7 +193,7 @@ struct log_reset {
     const struct log_hard_state *hard_state; /* NULL = as it was */
 };
 enum status log_store_reset(struct log_store *store, const struct log_reset *reset,
-                            struct error *e) MUST_CHECK;
+                            struct error *e);
 
 struct log_store_stats {
     uint64_t writes;     /* write number */

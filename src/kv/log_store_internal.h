@@ -49,7 +49,6 @@ enum status log_damaged(const struct log_store *store, struct error *e, const ch
 void log_need_configs(struct log_store *store, size_t count);
 
 /* Fills store and recovered from the open database. */
-enum status log_recover(struct log_store *store, struct log_recovered *recovered,
-                        struct error *e) MUST_CHECK;
+enum status log_recover(struct log_store *store, struct log_recovered *recovered, struct error *e);
 
 #endif

@@ -32,7 +32,7 @@ void segment_begin(struct segment_writer *w, uint64_t cluster, uint64_t first); 
 void segment_add(struct segment_writer *w, const struct log_entry *entry, uint64_t clock_ms);
 /* Ends it, and writes dir/name, durably. At least one entry. */
 enum status segment_write(struct segment_writer *w, struct disk *disk, const char *dir,
-                          struct error *e) MUST_CHECK;
+                          struct error *e);
 void segment_writer_clear(struct segment_writer *w);
 
 struct segment_name {
@@ -47,12 +47,11 @@ struct segment_names {
     size_t count;
 };
 enum status segment_list(struct disk *disk, const char *dir, uint64_t cluster,
-                         struct segment_names *list, struct error *e) MUST_CHECK;
+                         struct segment_names *list, struct error *e);
 void segment_names_clear(struct segment_names *list);
 /* Removes what kills have left of the cluster's unfinished segments. None may be written to dir
  * meanwhile. */
-enum status segment_sweep(struct disk *disk, const char *dir, uint64_t cluster,
-                          struct error *e) MUST_CHECK;
+enum status segment_sweep(struct disk *disk, const char *dir, uint64_t cluster, struct error *e);
 
 struct segment_entry {
     struct log_entry entry; /* the payload lies in memory */
@@ -68,7 +67,7 @@ struct segment {
 bool segment_decode(struct buf *bytes, struct segment *s);
 /* STATUS_CORRUPT: not as it was written, or not what its name says. */
 enum status segment_read(struct disk *disk, const char *dir, const struct segment_name *name,
-                         struct segment *s, struct error *e) MUST_CHECK;
+                         struct segment *s, struct error *e);
 void segment_clear(struct segment *s);
 
 #endif

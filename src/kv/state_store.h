@@ -46,7 +46,7 @@ struct state_store_options {
 /* Opens the current generation, or makes the first, empty one. STATUS_CORRUPT: the generation is
  * damaged; with a sound log, state_store_discard() open anew, ask for a snapshot (§6.4). */
 enum status state_store_open(const struct state_store_options *options, struct state_store **store,
-                             struct error *e) MUST_CHECK;
+                             struct error *e);
 void state_store_close(struct state_store *store); /* NULL is fine */
 
 /* Borrowed until state_store_install() or _close(). */
@@ -56,46 +56,41 @@ void state_store_resize_cache(struct state_store *store, size_t bytes);
 uint64_t state_store_generation(const struct state_store *store);
 /* The directory of that generation. */
 enum status state_store_path(const struct state_store *store, char path[static DISK_PATH_MAX],
-                             struct error *e) MUST_CHECK;
+                             struct error *e);
 
 /* Where the files of an incoming snapshot go. The caller makes the directory, writes and syncs. */
 const char *state_store_incoming(const struct state_store *store);
 
 /* Opens incoming read-only, to be looked at before it is installed; kv_close() it. */
-enum status state_store_inspect(struct state_store *store, struct kv **kv,
-                                struct error *e) MUST_CHECK;
+enum status state_store_inspect(struct state_store *store, struct kv **kv, struct error *e);
 
 /* incoming becomes the current generation, atomically; the old one goes, and what was set aside;
  * checkpoints stay. No iterator on the old struct kv may be left. On an error the store has no kv
  * any more: close and open it. */
-enum status state_store_install(struct state_store *store, struct error *e) MUST_CHECK;
+enum status state_store_install(struct state_store *store, struct error *e);
 
 /* A frozen copy of the present state under dir/state/checkpoint-<id>, and its path. Replaces one
  * of the same id. Safe beside a thread that ingests. */
 enum status state_store_checkpoint(struct state_store *store, uint64_t id,
-                                   char path[static DISK_PATH_MAX], struct error *e) MUST_CHECK;
+                                   char path[static DISK_PATH_MAX], struct error *e);
 /* From any thread. */
-enum status state_store_drop_checkpoint(struct state_store *store, uint64_t id,
-                                        struct error *e) MUST_CHECK;
+enum status state_store_drop_checkpoint(struct state_store *store, uint64_t id, struct error *e);
 
 /* The present generation was found damaged: the next state_store_open() says so. */
-enum status state_store_set_damaged(struct state_store *store, const char *why,
-                                    struct error *e) MUST_CHECK;
+enum status state_store_set_damaged(struct state_store *store, const char *why, struct error *e);
 
 /* dir: of the node. Reading: STATUS_NOT_FOUND, or STATUS_CORRUPT for another size. */
 enum status state_hash_key_read(struct disk *disk, const char *dir, uint8_t key[SIPHASH_KEY_SIZE],
-                                struct error *e) MUST_CHECK;
+                                struct error *e);
 enum status state_hash_key_write(struct disk *disk, const char *dir,
-                                 const uint8_t key[SIPHASH_KEY_SIZE], struct error *e) MUST_CHECK;
+                                 const uint8_t key[SIPHASH_KEY_SIZE], struct error *e);
 
 /* Removes every generation and CURRENT of a store that is not open; incoming, and what was set
  * aside, too. */
-enum status state_store_discard(const struct state_store_options *options,
-                                struct error *e) MUST_CHECK;
+enum status state_store_discard(const struct state_store_options *options, struct error *e);
 /* Instead, for a state that may be the last one: they move to damaged-generations. Then open it
  * with STATE_ANY. */
-enum status state_store_set_aside(const struct state_store_options *options,
-                                  struct error *e) MUST_CHECK;
+enum status state_store_set_aside(const struct state_store_options *options, struct error *e);
 /* Of what was set aside, as far as it can be read. */
 uint64_t state_store_aside_bytes(const struct state_store *store);
 /* A failure is only logged. */

@@ -28,7 +28,7 @@ struct asked {
     uint32_t walking; /* a bit for each request: it walks, or has a probe */
     uint32_t missing; /* a bit for each request: rows of it may be missing from memory */
 };
-_Static_assert(AHEAD_REQUESTS <= 32, "a bit for each");
+static_assert(AHEAD_REQUESTS <= 32, "a bit for each");
 
 struct element_names ahead_elements(const struct command *command, const struct request *r)
 {

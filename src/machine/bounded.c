@@ -24,7 +24,7 @@
 #define FULL_BYTES_MAX ((uint64_t)16 << 20) /* reads and other entries wait meanwhile */
 #define FULL_INSTRUCTIONS 10000000          /* about a tenth of a second */
 
-_Static_assert(ROOM_LEVEL == FEATURE_LEVEL_ROOM, "the command layer cannot include entry.h");
+static_assert(ROOM_LEVEL == FEATURE_LEVEL_ROOM, "the command layer cannot include entry.h");
 
 /* --- what the host would hear ----------------------------------------------------------------- */
 

@@ -201,7 +201,7 @@ void entry_encode(struct buf *to, const struct entry_head *head, struct bytes re
 /* Checks size and checksum, reads the header, sets *requests to read from behind it.
  * STATUS_CORRUPT, or STATUS_INVALID for a format this build does not know. */
 enum status entry_decode(struct bytes payload, struct entry_head *head, struct reader *requests,
-                         struct error *e) MUST_CHECK;
+                         struct error *e);
 
 /* What takes the place of an entry that ends every node in apply, appended to *to: as many requests
  * of the same batch, which do nothing. All builds apply it alike. payload may be any bytes. */

@@ -55,7 +55,7 @@ struct machine_options {
 
 /* STATUS_INVALID, with a text: the state is of a higher feature level than level_max (0 as above),
  * over which machine_new() would panic. */
-enum status machine_check(struct keyspace *k, uint32_t level_max, struct error *e) MUST_CHECK;
+enum status machine_check(struct keyspace *k, uint32_t level_max, struct error *e);
 struct machine *machine_new(const struct machine_options *options);
 /* As on a node that no entry comes from: nobody reads replies or hears of effects. */
 struct machine *machine_new_without_clients(struct keyspace *k);

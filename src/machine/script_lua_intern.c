@@ -22,7 +22,7 @@ struct string {
     char text[];
 };
 
-_Static_assert(sizeof(struct string) == STRING_HEAD, "as in Lua");
+static_assert(sizeof(struct string) == STRING_HEAD, "as in Lua");
 
 struct string *__real_luaS_newlstr(lua_State *L, const char *text, size_t size);
 

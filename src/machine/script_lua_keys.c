@@ -31,8 +31,8 @@ int __wrap_luaH_next(lua_State *L, const void *table, struct value *key);
 
 /* Tables of the run: object -> stand-in (NULL: none yet), and ordinal -> object. Nothing is deleted
  * from them, so they grow by their count alone. Not in the engine: luaH_get() has no state. */
-static _Thread_local const void *numbered, *objects;
-static _Thread_local const void *watched; /* lua_watch_tables() */
+static thread_local const void *numbered, *objects;
+static thread_local const void *watched; /* lua_watch_tables() */
 
 static bool is_object(const struct value *key)
 {

@@ -4,6 +4,7 @@
 #include "machine/script_lua.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 #include "machine/script_lua_pattern.h"
@@ -63,7 +64,7 @@ static int string_rep(lua_State *L)
         return 1;
     }
     size_t total;
-    if (__builtin_mul_overflow(size, (uint64_t)times, &total) ||
+    if (ckd_mul(&total, size, (uint64_t)times) ||
         total > engine_of(L)->block_max)
         return luaL_error(L, "resulting string too large");
     lua_charge_bytes(L, total);

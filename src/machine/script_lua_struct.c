@@ -11,6 +11,7 @@
 #include "machine/script_lua.h"
 
 #include <ctype.h>
+#include <stdckdint.h>
 
 #define INTEGER_SIZE_MAX 32
 #define ALIGN_MAX 16
@@ -279,7 +280,7 @@ static int struct_size(lua_State *L)
         if (f.kind == 's' || (f.kind == 'c' && f.size == 0))
             return luaL_argerror(L, 1, f.kind == 's' ? "option 's' has no fixed size"
                                                      : "option 'c0' has no fixed size");
-        if (__builtin_add_overflow(l.position, f.padding + f.size, &l.position))
+        if (ckd_add(&l.position, l.position, f.padding + f.size))
             return luaL_error(L, "integral size overflow");
     }
     lua_pushnumber(L, (lua_Number)l.position);

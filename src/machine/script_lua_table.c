@@ -118,7 +118,7 @@ void lua_open_table(lua_State *L)
  * hand to charge, so calls are counted, and the hook charges them. For each thread: a rehearsal
  * beside apply must not change what a script pays there. */
 double __wrap_pow(double x, double y);
-static _Thread_local uint64_t pow_calls;
+static thread_local uint64_t pow_calls;
 
 double __wrap_pow(double x, double y)
 {
@@ -132,7 +132,7 @@ double __wrap_pow(double x, double y)
 int __wrap_sprintf(char *to, const char *format, ...) PRINTF_LIKE(2, 3);
 int __wrap___sprintf_chk(char *to, int flag, size_t size, const char *format, ...)
     PRINTF_LIKE(4, 5);
-static _Thread_local uint64_t number_texts;
+static thread_local uint64_t number_texts;
 
 PRINTF_LIKE(3, 0) static int print(char *to, size_t size, const char *format, va_list args)
 {

@@ -8,6 +8,6 @@
 
 /* STATUS_CORRUPT: no machine may be made on it; e says why. */
 enum status machine_verify(struct kv *kv, const uint8_t hash_key[SIPHASH_KEY_SIZE],
-                           const struct verify_pace *pace, struct error *e) MUST_CHECK;
+                           const struct verify_pace *pace, struct error *e);
 
 #endif

@@ -34,7 +34,7 @@ struct segment_task {
     struct log_block block;
 };
 /* One segment; next > to afterwards when nothing is left. */
-enum status segment_task_run(struct segment_task *t, struct error *e) MUST_CHECK;
+enum status segment_task_run(struct segment_task *t, struct error *e);
 void segment_task_clear(struct segment_task *t);
 
 enum backup_step {

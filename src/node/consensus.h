@@ -83,7 +83,7 @@ struct consensus_options {
  * until a leader's RAFT ADD introduces it. STATUS_CORRUPT / INVALID with a text for what cannot
  * be. */
 enum status consensus_open(const struct consensus_options *options, struct consensus **consensus,
-                           struct error *e) MUST_CHECK;
+                           struct error *e);
 /* Whether the newest configuration in the log has a voter beside this node: then it may go without
  * its state, and a state that does not reach the log waits for a snapshot (§6.4). */
 bool consensus_state_is_elsewhere(const struct log_recovered *found);

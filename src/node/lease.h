@@ -14,7 +14,6 @@
 #define NODE_LEASE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LEASE_OF_ONE UINT64_MAX

@@ -52,7 +52,7 @@ struct lives {
 };
 
 /* Begins a life: what earlier ones knew is in the row that they left. Writes it anew, durably. */
-enum status lives_open(struct consensus *c, struct bytes row, struct error *e) MUST_CHECK;
+enum status lives_open(struct consensus *c, struct bytes row, struct error *e);
 void lives_introduced(struct consensus *c); /* this node was given its id just now */
 void lives_say(struct consensus *c, raft_node to, int channel); /* first on each connection */
 void lives_receive(struct consensus *c, raft_node from, struct bytes body);

@@ -185,7 +185,7 @@ struct shard_script *shard_next_script(struct shard *s, struct shard_script *bef
 static void end_script(struct shard_script *script, const char *error)
 {
     struct long_job *j = container_of(script, struct long_job, script);
-    j->error = error;
+    j->error = error; /* NOLINT(clang-analyzer-security.ArrayBound): the script is part of a job */
     atomic_store(&j->is_unwanted, true);
 }
 

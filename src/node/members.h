@@ -78,7 +78,7 @@ void members_encode(const struct members *m, struct buf *to);
 bool members_decode(struct bytes payload, struct members *m);
 /* STATUS_INVALID: of a feature level above level_max. STATUS_CORRUPT: nonsense. With a text. */
 enum status members_read(struct bytes payload, uint32_t level_max, struct members *m,
-                         struct error *e) MUST_CHECK;
+                         struct error *e);
 
 /* An entry at index: whatever was there and behind it is gone. */
 void members_log_append(struct members_log *log, raft_index index, const struct members *m);

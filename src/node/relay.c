@@ -19,7 +19,7 @@
 #define HELD_BYTES_MAX ((size_t)16 << 20)    /* of one sender, waiting for entries to be applied */
 #define HELD_COUNT_MAX 65536
 
-_Static_assert(SHARD_RELAY_MAX < WIRE_PAYLOAD_MAX, "one frame holds what one call may give");
+static_assert(SHARD_RELAY_MAX < WIRE_PAYLOAD_MAX, "one frame holds what one call may give");
 
 struct held {
     struct queue_node node;

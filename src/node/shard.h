@@ -106,8 +106,7 @@ struct shard_options {
 };
 
 /* Opens keyspace and machine on the state store. */
-enum status shard_open(const struct shard_options *options, struct shard **shard,
-                       struct error *e) MUST_CHECK;
+enum status shard_open(const struct shard_options *options, struct shard **shard, struct error *e);
 /* Answers nobody any more and does not look at slots; the workers have ended before. What was not
  * flushed is applied again from the log after the next start. */
 void shard_close(struct shard *s);

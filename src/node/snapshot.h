@@ -41,7 +41,7 @@ void snapshot_files_encode(const struct snapshot_files *files, struct buf *to);
 /* Survives any bytes; STATUS_BAD_MESSAGE: no snapshot has such files. Names cannot leave their
  * directory. */
 enum status snapshot_files_decode(struct bytes encoded, struct snapshot_files *files,
-                                  struct error *e) MUST_CHECK;
+                                  struct error *e);
 /* Of the file that has the byte at position < bytes. */
 const struct snapshot_file *snapshot_file_at(const struct snapshot_files *files,
                                              uint64_t position);
@@ -60,18 +60,18 @@ struct snapshot_about {
     bool has_part_of_copy; /* by REPLICAOF */
 };
 enum status snapshot_look(const struct snapshot_place *place, const char *path,
-                          struct snapshot_about *about, struct error *e) MUST_CHECK;
+                          struct snapshot_about *about, struct error *e);
 /* Before it is looked at: what came from elsewhere may be anything (machine/verify.h). read is told
  * how much was read, and says false to call it off: STATUS_CLOSED. */
 enum status snapshot_verify(const struct snapshot_place *place, const char *path,
                             bool (*read)(void *context, uint64_t bytes), void *context,
-                            struct error *e) MUST_CHECK;
+                            struct error *e);
 /* Reads some megabytes of rows for their checksums alone, from the key in *next on. That is empty
  * at first, and again behind the last row. goes_on is asked before each, and may end it early. */
 enum status snapshot_read_rows(struct kv *kv, struct buf *next, bool (*goes_on)(void *context),
-                               void *context, struct error *e) MUST_CHECK;
+                               void *context, struct error *e);
 enum status snapshot_list(const struct snapshot_place *place, const char *path,
-                          struct snapshot_files *files, struct error *e) MUST_CHECK;
+                          struct snapshot_files *files, struct error *e);
 
 /* For jobs of the worker. */
 void snapshot_place(const struct consensus *c, struct snapshot_place *place);

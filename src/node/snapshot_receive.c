@@ -156,8 +156,8 @@ static void finish_work(struct job *job)
         return;
     }
     if (r->status != STATUS_OK) {
-        fail(&r->error, r->status, "%.220s. It was damaged where it came from, or by this disk",
-             cause.text);
+        error_set(&r->error, r->status,
+                  "%.220s. It was damaged where it came from, or by this disk", cause.text);
         return;
     }
     struct snapshot_about about = {0};

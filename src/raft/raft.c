@@ -441,7 +441,7 @@ static void applied(struct raft *r, raft_index index)
     r->applied_index = MAX(r->applied_index, index);
 }
 
-static void unreachable(struct raft *r, raft_node node)
+static void note_unreachable(struct raft *r, raft_node node)
 {
     struct progress *p = raft_peer(r, node);
     if (r->role == RAFT_LEADER && p != NULL)
@@ -516,7 +516,7 @@ enum status raft_step(struct raft *r, const struct raft_input *input, raft_index
     case RAFT_READ: return read_begin(r, input);
     case RAFT_CHANGE: return change_begin(r, input, first);
     case RAFT_TRANSFER: return transfer_begin(r, input->node);
-    case RAFT_UNREACHABLE: unreachable(r, input->node); return STATUS_OK;
+    case RAFT_UNREACHABLE: note_unreachable(r, input->node); return STATUS_OK;
     case RAFT_COMMIT_WANTED: return commit_wanted(r, input->node, input->ok);
     case RAFT_ELIGIBLE: set_eligible(r, input->ok); return STATUS_OK;
     }

@@ -186,7 +186,7 @@ void raft_close(struct raft *r);
  * overtook it. *first (may be NULL): PROPOSE, CHANGE: the entry's index; an APPEND received: the
  * first entry taken, 0 = none. The driver puts the bytes of first and all after it into the log
  * cache before the next step. SNAPSHOT received: OK = go on with the transfer, else drop it. */
-enum status raft_step(struct raft *r, const struct raft_input *input, raft_index *first) MUST_CHECK;
+enum status raft_step(struct raft *r, const struct raft_input *input, raft_index *first);
 
 /* All that follows from the inputs since the last flush; valid until the next raft_step(). */
 const struct raft_output *raft_flush(struct raft *r);

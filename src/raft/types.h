@@ -3,7 +3,6 @@
 #ifndef RAFT_TYPES_H
 #define RAFT_TYPES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,6 +3,8 @@
 
 #include "resp/resp_skip.h"
 
+#include <stdckdint.h>
+
 /* The line at position at, without its kind byte and its end. */
 static enum resp_skip take_line(struct bytes b, size_t *at, struct bytes *line)
 {
@@ -36,8 +38,8 @@ static bool elements_of(uint8_t kind, uint64_t count, uint64_t *elements)
 {
     *elements = count;
     if (kind == '%' || kind == '|')
-        return !__builtin_mul_overflow(count, 2u, elements) &&
-               !__builtin_add_overflow(*elements, kind == '|' ? 1u : 0u, elements);
+        return !ckd_mul(elements, count, 2u) &&
+               !ckd_add(elements, *elements, kind == '|' ? 1u : 0u);
     return true;
 }
 
@@ -60,7 +62,7 @@ static enum resp_skip take_value(struct bytes b, size_t *at, uint64_t *pending)
     if (kind == '$' || kind == '=' || kind == '!')
         return take_run(b, at, number);
     if (!elements_of(kind, number, &elements) ||
-        __builtin_add_overflow(*pending, elements, pending))
+        ckd_add(pending, *pending, elements))
         return RESP_SKIP_BAD;
     return RESP_SKIP_DONE;
 }

@@ -13,12 +13,11 @@ struct tls_pair { /* a certificate and its key */
     const char *key_setting, *key_file, *key_pass;
 };
 
-enum status certificate_files_pair(SSL_CTX *context, const struct tls_pair *pair,
-                                   struct error *e) MUST_CHECK;
+enum status certificate_files_pair(SSL_CTX *context, const struct tls_pair *pair, struct error *e);
 /* "": not set. */
 enum status certificate_files_authorities(SSL_CTX *context, const char *file, const char *dir,
-                                          struct error *e) MUST_CHECK;
-enum status certificate_files_dh(SSL_CTX *context, const char *file, struct error *e) MUST_CHECK;
+                                          struct error *e);
+enum status certificate_files_dh(SSL_CTX *context, const char *file, struct error *e);
 
 void certificate_files_tell(const X509 *certificate, struct certificate_fact *fact);
 /* Of all that were read from tls-ca-cert-file and are valid, the first to expire. */

@@ -54,10 +54,10 @@ struct certificate_facts {
 /* Reads all files that options name, into a set that one can use. The error names the file and the
  * reason. From any thread. */
 enum status certificates_read(const struct tls_options *options, struct certificate_set **set,
-                              struct error *e) MUST_CHECK;
+                              struct error *e);
 void certificate_set_free(struct certificate_set *set); /* NULL: nothing */
 /* Whether they could be read. */
-enum status certificates_check(const struct tls_options *options, struct error *e) MUST_CHECK;
+enum status certificates_check(const struct tls_options *options, struct error *e);
 /* Another number when any of the files was replaced. */
 uint64_t certificates_mark(const struct tls_options *options);
 

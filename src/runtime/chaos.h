@@ -6,7 +6,6 @@
 #define RUNTIME_CHAOS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define CHAOS_CUTS_MAX 32

@@ -4,7 +4,6 @@
 #ifndef RUNTIME_LISTEN_REST_H
 #define RUNTIME_LISTEN_REST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LISTEN_REST_MS 100

@@ -8,7 +8,6 @@
 #ifndef RUNTIME_LOOKUP_H
 #define RUNTIME_LOOKUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 

@@ -136,7 +136,7 @@ void loop_nap(uint64_t us)
     if (us == 0)
         return;
     /* Of this thread, from now on: else the system adds 50 us to each. */
-    static _Thread_local bool is_exact;
+    static thread_local bool is_exact;
     if (!is_exact)
         is_exact = prctl(PR_SET_TIMERSLACK, 1000) == 0;
     nanosleep(&nap, NULL); /* a signal may end it early */

@@ -14,7 +14,7 @@
 
 struct loop;
 
-enum status loop_new(struct loop **loop, struct error *e) MUST_CHECK;
+enum status loop_new(struct loop **loop, struct error *e);
 void loop_free(struct loop *l);
 struct event_base *loop_base(struct loop *l);
 const char *loop_method(struct loop *l); /* "epoll" */

@@ -48,8 +48,7 @@ struct peers_options {
 };
 
 /* Listens at once; accepts when the base runs. */
-enum status peers_open(const struct peers_options *options, struct peers **peers,
-                       struct error *e) MUST_CHECK;
+enum status peers_open(const struct peers_options *options, struct peers **peers, struct error *e);
 void peers_close(struct peers *p);
 
 /* The port for consensus_options; usable from now on. */

@@ -25,7 +25,7 @@
 
 struct hello {
     uint32_t version;
-    uint8_t cluster_id[16];
+    [[gnu::nonstring]] uint8_t cluster_id[16];
     uint64_t from, to, incarnation;
     enum peer_channel channel;
     uint8_t nonce[HELLO_NONCE];
@@ -45,7 +45,7 @@ struct challenge {
  * has to say. Of version 1: none, which decodes as the first level. */
 void hello_encode(const struct hello *h, struct buf *to);
 /* STATUS_INVALID: another version, with a text. STATUS_BAD_MESSAGE: nonsense. */
-enum status hello_decode(struct bytes from, struct hello *h, struct error *e) MUST_CHECK;
+enum status hello_decode(struct bytes from, struct hello *h, struct error *e);
 
 /* Whether an error in answer to a hello says that only version 1 is known there. */
 bool hello_is_too_new(const char *error);

@@ -132,7 +132,7 @@ void peer_handshake_take(struct peer_conn *c, const struct peer_reply *r);
 void peer_handshake_judge_again(struct peer_conn *c);
 
 /* peer_link.c */
-enum status peer_hints_parse(struct peers *p, const char *hints, struct error *e) MUST_CHECK;
+enum status peer_hints_parse(struct peers *p, const char *hints, struct error *e);
 /* Its connection has ended before it was made: the next address is tried, if there is one. */
 void link_missed(struct link *l, bool refused, const char *why);
 void link_lost(struct link *l, bool was_up, bool refused, const char *why);

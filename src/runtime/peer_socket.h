@@ -20,7 +20,7 @@ struct peer_sockets {
  * only logged. No word, or "*" or a wildcard of IPv6 in the first place: all interfaces of both
  * families. Resolves names, hence may block: at the start only. */
 enum status peer_socket_listen(const char *addresses, uint16_t port, struct peer_sockets *sockets,
-                               struct error *e) MUST_CHECK;
+                               struct error *e);
 uint16_t peer_socket_port(int fd);
 
 /* The address of this end, or of the other; the port is left alone. false: gone. */

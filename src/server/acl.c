@@ -60,7 +60,7 @@ static struct acl_log_entry *find_same(struct acl_log *l, const struct acl_log_e
 static void add(struct server *s, struct acl_log_entry *wanted)
 {
     struct acl_log *l = &s->acl_log;
-    _Static_assert(ACL_NO_CERTIFICATE < DENIALS_MAX, "each has its count");
+    static_assert(ACL_NO_CERTIFICATE < DENIALS_MAX, "each has its count");
     s->stats.denied[wanted->reason]++;
     wanted->changed_ms = s->now_ms;
     struct acl_log_entry *entry = find_same(l, wanted);

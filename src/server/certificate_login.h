@@ -8,8 +8,6 @@
 #ifndef SERVER_CERTIFICATE_LOGIN_H
 #define SERVER_CERTIFICATE_LOGIN_H
 
-#include <stdbool.h>
-
 struct conn;
 struct slot;
 

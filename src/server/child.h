@@ -6,7 +6,6 @@
 #ifndef SERVER_CHILD_H
 #define SERVER_CHILD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

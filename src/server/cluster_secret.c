@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include "base/buf.h"
 #include "base/log.h"
+#include "base/panic.h"
 #include "base/prng.h"
 #include "kv/disk.h"
 #include "server/config.h"
@@ -42,6 +43,7 @@ static enum status read_secret(const char *path, bool is_new, char secret[static
     fclose(f);
     if (!is_read)
         return fail(e, STATUS_IO, "cannot read the cluster's secret %s", path);
+    CHECK(size <= PEER_SECRET_MAX);
     while (size > 0 &&
            (secret[size - 1] == '\n' || secret[size - 1] == '\r' || secret[size - 1] == ' '))
         size--;

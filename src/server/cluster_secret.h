@@ -10,6 +10,6 @@ struct config;
 
 /* From the settings; else the one in the directory, which a new cluster makes. */
 enum status cluster_secret_find(const struct config *config, bool is_new,
-                                char secret[static PEER_SECRET_MAX], struct error *e) MUST_CHECK;
+                                char secret[static PEER_SECRET_MAX], struct error *e);
 
 #endif

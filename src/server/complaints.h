@@ -3,7 +3,6 @@
 #ifndef SERVER_COMPLAINTS_H
 #define SERVER_COMPLAINTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define COMPLAINT_US UINT64_C(1000000)

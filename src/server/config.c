@@ -133,8 +133,8 @@ static enum status check_choice(const struct config_row *row, struct bytes value
     struct buf list = {0};
     for (size_t i = 0; row->choices[i + row->newer_choices] != NULL; i++)
         buf_printf(&list, "%s%s", i > 0 ? ", " : "", row->choices[i]);
-    fail(e, STATUS_INVALID, "argument(s) must be one of the following: %.*s", (int)list.size,
-         (const char *)buf_data(&list));
+    error_set(e, STATUS_INVALID, "argument(s) must be one of the following: %.*s", (int)list.size,
+              (const char *)buf_data(&list));
     buf_clear(&list);
     return STATUS_INVALID;
 }
@@ -241,22 +241,22 @@ bool config_check_output_limits(struct bytes value, struct buf *canonical, struc
     while (next_word(&value, &word[0])) {
         for (size_t i = 1; i < 4; i++) {
             if (!next_word(&value, &word[i])) {
-                fail(e, STATUS_INVALID,
-                     "Wrong number of arguments in buffer limit configuration.");
+                error_set(e, STATUS_INVALID,
+                          "Wrong number of arguments in buffer limit configuration.");
                 return false;
             }
         }
         uint64_t hard, soft, seconds;
         const int class = class_of(word[0]);
         if (class < 0) {
-            fail(e, STATUS_INVALID,
-                 "Invalid client class specified in buffer limit configuration.");
+            error_set(e, STATUS_INVALID,
+                      "Invalid client class specified in buffer limit configuration.");
             return false;
         }
         if (!memory_size_parse(word[1], &hard) || !memory_size_parse(word[2], &soft) ||
             !bytes_to_uint64(word[3], &seconds) || seconds > INT_MAX) {
-            fail(e, STATUS_INVALID,
-                 "Error in hard, soft or soft_seconds setting in buffer limit configuration.");
+            error_set(e, STATUS_INVALID,
+                      "Error in hard, soft or soft_seconds setting in buffer limit configuration.");
             return false;
         }
         buf_printf(canonical, "%s%s %llu %llu %llu", count++ > 0 ? " " : "", class_names[class],
@@ -265,7 +265,7 @@ bool config_check_output_limits(struct bytes value, struct buf *canonical, struc
     }
     if (count > 0)
         return true;
-    fail(e, STATUS_INVALID, "Wrong number of arguments in buffer limit configuration.");
+    error_set(e, STATUS_INVALID, "Wrong number of arguments in buffer limit configuration.");
     return false;
 }
 
@@ -338,7 +338,7 @@ bool config_check_save(struct bytes value, struct buf *canonical, struct error *
     size_t count;
     if (check_numbers(value, canonical, &count, 0) && count % 2 == 0)
         return true;
-    fail(e, STATUS_INVALID, "Invalid save parameters");
+    error_set(e, STATUS_INVALID, "Invalid save parameters");
     return false;
 }
 
@@ -362,7 +362,7 @@ bool config_check_three_numbers(struct bytes value, struct buf *canonical, struc
     size_t count;
     if (check_numbers(value, canonical, &count, -2000) && count == 3)
         return true;
-    fail(e, STATUS_INVALID, "wrong number of arguments");
+    error_set(e, STATUS_INVALID, "wrong number of arguments");
     return false;
 }
 
@@ -379,7 +379,7 @@ bool config_check_percentiles(struct bytes value, struct buf *canonical, struct 
             percent = strtod(text, &end);
         }
         if (end == text || *end != '\0' || !(percent >= 0 && percent <= 100)) {
-            fail(e, STATUS_INVALID, "Invalid latency-tracking-info-percentiles parameters");
+            error_set(e, STATUS_INVALID, "Invalid latency-tracking-info-percentiles parameters");
             return false;
         }
         buf_printf(canonical, "%s%.15g", count > 0 ? " " : "", percent);

@@ -168,7 +168,7 @@ size_t config_row_number(const struct config_row *row);
 
 /* Checks value for row; the canonical form replaces *canonical. STATUS_INVALID in Redis's words. */
 enum status config_check(const struct config_row *row, struct bytes value, struct buf *canonical,
-                         struct error *e) MUST_CHECK;
+                         struct error *e);
 /* Takes a checked, canonical value. */
 void config_assign(struct config *c, const struct config_row *row, struct bytes canonical);
 const char *config_text(const struct config *c, const struct config_row *row);
@@ -185,18 +185,17 @@ size_t config_words(struct bytes words, struct bytes *to, size_t max);
 
 /* One directive with its values, at start-up. where is for the text: "avow.conf:7". */
 enum status config_directive(struct config *c, const struct bytes *words, size_t count,
-                             const char *where, struct error *e) MUST_CHECK;
-enum status config_read_file(struct config *c, const char *path, struct error *e) MUST_CHECK;
+                             const char *where, struct error *e);
+enum status config_read_file(struct config *c, const char *path, struct error *e);
 
 /* argv behind the program's name: maybe a file ("-": standard input), then --directive value ... */
-enum status config_read_arguments(struct config *c, int argc, char **argv,
-                                  struct error *e) MUST_CHECK;
+enum status config_read_arguments(struct config *c, int argc, char **argv, struct error *e);
 
 /* The command that clients mean by name: renamed ones have another. false: nobody may run it. */
 bool config_meant_command(const struct config *c, struct bytes name, struct bytes *meant);
 
 /* What one row alone cannot tell: ports, ticks, secrets. Reads aclfile. */
-enum status config_finish(struct config *c, struct error *e) MUST_CHECK;
+enum status config_finish(struct config *c, struct error *e);
 
 /* Whether certificates are needed. */
 bool config_wants_tls(const struct config *c);
@@ -210,6 +209,6 @@ enum log_level config_log_level(const struct config *c);
 uint32_t config_level_max(const struct config *c);
 
 /* CONFIG REWRITE: keeps the file's lines and comments, replaces what changed, appends the new. */
-enum status config_rewrite(const struct config *c, struct error *e) MUST_CHECK;
+enum status config_rewrite(const struct config *c, struct error *e);
 
 #endif

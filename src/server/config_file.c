@@ -206,7 +206,7 @@ static int ends_search(const char *folder, int why)
     return why != ENOENT && why != ENOTDIR;
 }
 
-static _Thread_local bool listing_failed; /* glob() passes no context */
+static thread_local bool listing_failed; /* glob() passes no context */
 
 static void *open_folder(const char *path)
 {
@@ -349,7 +349,7 @@ static enum status apply(struct config *c, const struct bytes *words, size_t cou
     if (status == STATUS_OK)
         config_assign(c, row, buf_bytes(&canonical));
     else
-        fail(e, status, "'%s': %s", row->name, why.text);
+        error_set(e, status, "'%s': %s", row->name, why.text);
     if (status == STATUS_OK)
         note_idle(c, row, where);
     buf_clear(&value);

@@ -13,10 +13,10 @@ struct acl_user;
 
 /* words: NAME RULE ... */
 enum status config_add_user(struct config *c, const struct bytes *words, size_t count,
-                            struct error *e) MUST_CHECK;
+                            struct error *e);
 /* A line of aclfile, which knows nothing but users. */
 enum status config_add_acl_line(struct config *c, struct bytes line, const char *where,
-                                struct error *e) MUST_CHECK;
+                                struct error *e);
 void config_clear_users(struct config *c);
 
 /* ACL SETUSER for the user n, as words appended with their sizes (config_split()). Passwords are

@@ -13,7 +13,6 @@
 #ifndef SERVER_DESCRIPTORS_H
 #define SERVER_DESCRIPTORS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define DESCRIPTORS_MIN 256 /* with fewer no node starts */

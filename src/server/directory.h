@@ -23,7 +23,7 @@ struct directory {
 /* With cluster-init an empty one gets the identity of a new cluster's first node. Close it after
  * an error too. */
 enum status directory_open(struct directory *d, const struct node_options *options,
-                           struct log_recovered *recovered, struct error *e) MUST_CHECK;
+                           struct log_recovered *recovered, struct error *e);
 void directory_close(struct directory *d);
 
 bool directory_makes_cluster(const struct directory *d);

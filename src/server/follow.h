@@ -10,7 +10,6 @@
 #ifndef SERVER_FOLLOW_H
 #define SERVER_FOLLOW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/child.h"

@@ -20,8 +20,7 @@ struct loop;
 
 /* Listens on tls-port, unless that is 0. receiver is woken for what is ready. */
 enum status handshakes_open(const struct config *config, struct certificates *certificates,
-                            struct loop *receiver, struct handshakes **handshakes,
-                            struct error *e) MUST_CHECK;
+                            struct loop *receiver, struct handshakes **handshakes, struct error *e);
 /* So many more clients may come: their descriptors are those that handshakes may take. */
 void handshakes_set_room(struct handshakes *h, uint64_t clients);
 /* The data loop has much to do: handshakes slow down where processors are scarce. */

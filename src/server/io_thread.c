@@ -15,7 +15,7 @@
 #define LINGER_US 10000000 /* a client that takes none of its last replies for so long has gone */
 #define LINGER_LOOK_MS 100
 
-_Thread_local const struct io_thread *io_thread_self;
+thread_local const struct io_thread *io_thread_self;
 
 static void end_output(struct io_thread *t, struct io_link *l)
 {

@@ -54,7 +54,7 @@ struct io_threads *io_threads_new(struct loop *loop, io_tell *tell);
 void io_threads_free(struct io_threads *io);
 
 /* Starts those that are lacking for so many beside the data loop: all, or none. */
-enum status io_threads_prepare(struct io_threads *io, size_t count, struct error *e) MUST_CHECK;
+enum status io_threads_prepare(struct io_threads *io, size_t count, struct error *e);
 /* As many may take connections from now on; 0: none. If they cannot be started, those that are. */
 void io_threads_set(struct io_threads *io, size_t count);
 size_t io_threads_wanted(const struct io_threads *io);

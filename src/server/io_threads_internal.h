@@ -124,7 +124,7 @@ struct io_threads {
     atomic_size_t wakes_at; /* the data loop sleeps until a thread has so many news; 0: awake */
 };
 
-extern _Thread_local const struct io_thread *io_thread_self; /* NULL: the data loop */
+extern thread_local const struct io_thread *io_thread_self; /* NULL: the data loop */
 
 void *io_thread_run(void *context); /* of a struct io_thread */
 void io_thread_wake(struct io_thread *t);

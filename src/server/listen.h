@@ -3,7 +3,6 @@
 #ifndef SERVER_LISTEN_H
 #define SERVER_LISTEN_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 #include "base/bytes.h"
 #include "base/status.h"
@@ -18,11 +17,11 @@ struct listen_sockets {
 /* addresses: words as bind takes them; "*" and "::*" are all of IPv4 and of IPv6, one that begins
  * with '-' may be missing. On an error nothing is left open. */
 enum status listen_on(const char *addresses, int port, int backlog, struct listen_sockets *sockets,
-                      struct error *e) MUST_CHECK;
+                      struct error *e);
 /* One more socket, a file: what stands at its path and nobody listens on is replaced. mode: 0, or
  * its permissions. */
 enum status listen_on_file(const char *path, int mode, int backlog, struct listen_sockets *sockets,
-                           struct error *e) MUST_CHECK;
+                           struct error *e);
 void listen_close(struct listen_sockets *sockets);
 
 /* From this machine: a socket file, too. */

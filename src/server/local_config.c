@@ -212,8 +212,8 @@ static bool has_descriptors(struct server *s, const struct config_row *row, stru
     if (strcmp(row->name, "maxclients") != 0 || !bytes_to_uint64(value, &clients) ||
         descriptors_allow(&s->descriptors, clients))
         return true;
-    (void)fail(e, STATUS_INVALID, "The operating system is not able to handle the specified number "
-               "of clients, try with %llu", (unsigned long long)s->descriptors.clients);
+    error_set(e, STATUS_INVALID, "The operating system is not able to handle the specified number "
+              "of clients, try with %llu", (unsigned long long)s->descriptors.clients);
     return false;
 }
 

@@ -32,8 +32,7 @@ struct node_options {
 
 /* Takes the directory, opens what is in it, listens for peers. STATUS_LOCKED, _CORRUPT, _IO ...
  * with a text that says what to do. */
-enum status node_open(const struct node_options *options, struct node **node,
-                      struct error *e) MUST_CHECK;
+enum status node_open(const struct node_options *options, struct node **node, struct error *e);
 /* From now on another thread stands in for the main thread at the consensus half (unless loops 1);
  * on a node without others, as soon as one comes. */
 void node_start(struct node *n);

@@ -7,9 +7,9 @@
 
 #define LISTED_MAX 64 /* topics of one kind: of more, only those that an argument names */
 
-_Static_assert((int)TOPIC_CHANNEL == AUDIENCE_CHANNEL && (int)TOPIC_PATTERN == AUDIENCE_PATTERN &&
-                   (int)TOPIC_SHARD == AUDIENCE_SHARD,
-               "a topic's kind is written as it is");
+static_assert((int)TOPIC_CHANNEL == AUDIENCE_CHANNEL && (int)TOPIC_PATTERN == AUDIENCE_PATTERN &&
+                  (int)TOPIC_SHARD == AUDIENCE_SHARD,
+              "a topic's kind is written as it is");
 
 static void add_topic(struct buf *audience, const struct topic *t)
 {

@@ -10,8 +10,7 @@
 struct raft_trace_file;
 
 /* Begins the file anew: a trace is of one life. */
-enum status raft_trace_file_open(const char *path, struct raft_trace_file **file,
-                                 struct error *e) MUST_CHECK;
+enum status raft_trace_file_open(const char *path, struct raft_trace_file **file, struct error *e);
 void raft_trace_file_close(struct raft_trace_file *file); /* NULL is fine */
 struct trace_port raft_trace_file_port(struct raft_trace_file *file); /* NULL: records nothing */
 

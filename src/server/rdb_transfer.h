@@ -17,7 +17,7 @@ local_run rdb_transfer_begin;
 /* The same, of its libraries of functions alone. */
 local_run rdb_transfer_functions;
 /* Appends the next piece to the connection's output, which is empty. False: it cannot be read. */
-bool rdb_transfer_feed(struct conn *c) MUST_CHECK;
+[[nodiscard]] bool rdb_transfer_feed(struct conn *c);
 void rdb_transfer_end(struct rdb_transfer *t); /* NULL is fine */
 
 #endif

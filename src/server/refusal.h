@@ -4,7 +4,6 @@
 #ifndef SERVER_REFUSAL_H
 #define SERVER_REFUSAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/bytes.h"
 

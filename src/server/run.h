@@ -10,7 +10,6 @@
 #define SERVER_RUN_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/resource.h>
 

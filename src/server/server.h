@@ -223,7 +223,7 @@ void server_clear(struct server *s);
 
 /* Opens directory, stores, node and ports. Everything that can be wrong with the world is told in
  * *e. */
-enum status server_open(struct server *s, struct error *e) MUST_CHECK;
+enum status server_open(struct server *s, struct error *e);
 /* Until SIGTERM, SIGINT, SHUTDOWN; or for ever. */
 void server_run(struct server *s);
 void server_close(struct server *s);

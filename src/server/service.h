@@ -9,8 +9,6 @@
 #ifndef SERVER_SERVICE_H
 #define SERVER_SERVICE_H
 
-#include <stdbool.h>
-
 struct server;
 
 #define SERVICE_PATIENCE_US 10000000

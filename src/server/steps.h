@@ -5,7 +5,6 @@
 #define SERVER_STEPS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct server;

@@ -23,12 +23,12 @@ struct tls_change {
 };
 
 /* The first set, if anything here speaks TLS. */
-enum status tls_reload_open(struct server *s, struct error *e) MUST_CHECK;
+enum status tls_reload_open(struct server *s, struct error *e);
 void tls_reload_close(struct server *s); /* after the workers have ended */
 
 /* Whether the settings would do with these changes; those that are no tls-* are passed over. */
 enum status tls_reload_check(const struct server *s, const struct tls_change *changes,
-                             size_t count, struct error *e) MUST_CHECK;
+                             size_t count, struct error *e);
 /* They were assigned. */
 void tls_reload_changed(struct server *s, const struct tls_change *changes, size_t count);
 

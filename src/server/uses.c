@@ -7,7 +7,7 @@
 #include "server/relayed.h"
 #include "server/server.h"
 
-_Static_assert(READ_KEYS_MAX * sizeof(uint64_t) < SHARD_RELAY_MAX, "one message holds the list");
+static_assert(READ_KEYS_MAX * sizeof(uint64_t) < SHARD_RELAY_MAX, "one message holds the list");
 
 static void tell(struct server *s, const struct read_keys *read)
 {

@@ -2,7 +2,7 @@ EXTRA_DIST += tests/cluster/run $(wildcard $(srcdir)/tests/cluster/*.py) $(srcdi
 	tests/releases/README.md tests/releases/make $(wildcard $(srcdir)/tests/releases/*.tar.xz)
 
 # A bad disk for a node, preloaded into it; never built with sanitizers.
-SHIM_DISK_CFLAGS = -std=gnu11 -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Werror
+SHIM_DISK_CFLAGS = -std=gnu23 -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Werror
 tests/cluster/shim_disk.so: $(srcdir)/tests/cluster/shim_disk.c
 	$(AM_V_CC)$(MKDIR_P) tests/cluster && $(CC) $(SHIM_DISK_CFLAGS) $(CFLAGS) -fPIC -shared -o $@ $(srcdir)/tests/cluster/shim_disk.c -ldl -pthread
 check_DATA += tests/cluster/shim_disk.so

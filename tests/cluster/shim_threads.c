@@ -28,7 +28,7 @@ __attribute__((constructor)) static void shim_open(void)
 int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, void *(*run)(void *),
                    void *context)
 {
-    __typeof__(pthread_create) *const next = dlsym(RTLD_NEXT, "pthread_create");
+    typeof(pthread_create) *const next = dlsym(RTLD_NEXT, "pthread_create");
     if (allowed != NULL && *allowed == 0)
         return EAGAIN;
     if (allowed != NULL && *allowed > 0)

@@ -4,8 +4,9 @@
  * Linked with fuzz.c it is a program for `make check`: all files of its corpus folder, then
  * mutations of them by a seed. With libFuzzer, leave fuzz.c out:
  *
- *     clang -g -O1 -fsanitize=fuzzer,address -Isrc -Itests/fuzz tests/fuzz/fuzz_resp.c \
- *         src/resp/resp_*.c src/base/[a-z]*.c -o fuzz_resp && ./fuzz_resp tests/fuzz/corpus/resp
+ *     clang-22 -std=gnu23 -D_GNU_SOURCE -g -O1 -fsanitize=fuzzer,address -Isrc -Itests/fuzz \
+ *         tests/fuzz/fuzz_resp.c src/resp/resp_*.c src/base/[a-z]*.c -lmpfr -lm -o fuzz_resp
+ *     ./fuzz_resp tests/fuzz/corpus/resp
  *
  * Environment: FUZZ_SEED (default 1; `random` draws one), FUZZ_ROUNDS (mutations; default
  * fuzz_rounds), srcdir. */

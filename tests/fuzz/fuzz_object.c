@@ -68,7 +68,7 @@ static size_t model_count;
 
 static void world_open(void)
 {
-    static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
+    [[gnu::nonstring]] static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
     const struct kv_options options = {.path = "state", .create_if_missing = true};
     struct error e;
     world.disk = kv_mem_disk_new(1);

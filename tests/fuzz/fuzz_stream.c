@@ -6,6 +6,7 @@
 
 #include "fuzz.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -57,8 +58,7 @@ static bool is_decimal(struct bytes text, uint64_t *value)
     *value = 0;
     for (size_t i = 0; i < text.size; i++) {
         const uint8_t digit = (uint8_t)(bytes_data(text)[i] - '0');
-        if (digit > 9 || __builtin_mul_overflow(*value, 10, value) ||
-            __builtin_add_overflow(*value, digit, value))
+        if (digit > 9 || ckd_mul(value, *value, 10) || ckd_add(value, *value, digit))
             return false;
     }
     return text.size > 0;

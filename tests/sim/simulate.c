@@ -210,7 +210,7 @@ static bool run_seeds(uint64_t from, uint64_t end, const struct arguments *a, st
     return passed;
 }
 
-static _Noreturn void end_process(bool passed, const struct total *t)
+[[noreturn]] static void end_process(bool passed, const struct total *t)
 {
     fflush(stdout);
     if (t->panics > 0 || !passed)

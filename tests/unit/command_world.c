@@ -16,7 +16,7 @@
 
 void world_open(struct world *w, size_t cache_bytes)
 {
-    static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
+    [[gnu::nonstring]] static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
     const struct kv_options options = {.path = "state", .create_if_missing = true};
     struct error e;
     *w = (struct world){

@@ -17,7 +17,7 @@ static uint64_t next_index;
 
 void fake_open(void)
 {
-    static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
+    [[gnu::nonstring]] static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
     const struct kv_options options = {.path = "state", .create_if_missing = true};
     struct error e;
     memset(&fake, 0, sizeof(fake));

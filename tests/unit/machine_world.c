@@ -15,7 +15,7 @@
 #include "keyspace/object.h"
 #include "kv/kv.h"
 
-static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
+[[gnu::nonstring]] static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
 
 /* --- the host --------------------------------------------------------------------------------- */
 

@@ -23,7 +23,7 @@
 #define STEPS 400
 #define LEVEL_OF_ALL 6 /* feature level that knows all the commands here */
 
-static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
+[[gnu::nonstring]] static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
 
 /* --- sentences: {one|of|these}, and %x for the phrase of that letter -------------------------- */
 
@@ -273,7 +273,7 @@ static struct bytes foreign_payload(struct history *h, const char *pattern)
     buf_printf(&path, "%s/tests/fuzz/corpus/restore/%s", root == NULL ? "." : root, pattern);
     assert_int_equal(glob(arena_string(&h->w.arena, buf_bytes(&path)), 0, NULL, &found), 0);
     FILE *file = fopen(found.gl_pathv[prng_below(&h->chance, found.gl_pathc)], "rb");
-    assert_non_null(file);
+    CHECK(file != NULL);
     const size_t size = fread(bytes, 1, sizeof(bytes) - RDB_FOOTER_SIZE, file);
     fclose(file);
     globfree(&found);
@@ -367,8 +367,9 @@ static void histories_leave_sound_states(void **state)
 {
     const char *rounds = getenv("FUZZ_ROUNDS"), *seed = getenv("FUZZ_SEED");
     const uint64_t first = seed == NULL ? 0 : strtoull(seed, NULL, 10);
-    for (int round = 0; round < (rounds == NULL ? ROUNDS : atoi(rounds)); round++)
-        live(*state, first + (uint64_t)round);
+    const uint64_t count = rounds == NULL ? ROUNDS : strtoull(rounds, NULL, 10);
+    for (uint64_t round = 0; round < count; round++)
+        live(*state, first + round);
 }
 
 int main(int argc, char **argv)

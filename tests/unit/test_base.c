@@ -266,7 +266,7 @@ static void an_arena_gives_aligned_pieces_that_do_not_overlap(void **state)
         for (size_t i = 0; i < PIECES; i++) {
             sizes[i] = (size_t)prng_below(&p, i % 50 == 0 ? 200000 : 500);
             pieces[i] = arena_alloc(&a, sizes[i]);
-            assert_int_equal((uintptr_t)pieces[i] % _Alignof(max_align_t), 0);
+            assert_int_equal((uintptr_t)pieces[i] % alignof(max_align_t), 0);
             memset(pieces[i], (int)(i % 251), sizes[i]);
         }
         for (size_t i = 0; i < PIECES; i++)

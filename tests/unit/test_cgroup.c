@@ -77,7 +77,7 @@ int __wrap_sched_getaffinity(pid_t pid, size_t size, cpu_set_t *set)
     }
     CPU_ZERO_S(size, set);
     for (size_t i = 2048 - 64; i < 2048; i++)
-        CPU_SET_S(i, size, set);
+        CPU_SET_S(i, size, set); /* NOLINT(clang-analyzer-security.ArrayBound): by CPU_ALLOC */
     return 0;
 }
 

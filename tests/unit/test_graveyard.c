@@ -227,12 +227,15 @@ static void a_purge_leaves_what_lives_and_nothing_else(void **state)
             const uint32_t db = (uint32_t)prng_below(&chance, 2) + 1;
             if (prng_below(&chance, 8) == 0)
                 world_flush(&w);
-            if (prng_below(&chance, 6) == 0)
+            if (prng_below(&chance, 6) == 0) {
                 restart(&w);
-            else if (has_keys[db] ^= true)
-                fill_small(&w, db);
-            else
+            } else if (has_keys[db]) {
                 flush(&w, db);
+                has_keys[db] = false;
+            } else {
+                fill_small(&w, db);
+                has_keys[db] = true;
+            }
             purge_some(w.k, w.kv, 1 + prng_below(&chance, 40));
         }
         purge_all(&w);

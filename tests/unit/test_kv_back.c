@@ -68,7 +68,9 @@ static uint32_t reading_steps(uint64_t (*number_of)(uint32_t row))
     rocksdb_perfcontext_t *counters = rocksdb_perfcontext_create();
     uint64_t before = 0;
     for (bool is_row = kv_iterator_last(i); is_row; is_row = kv_iterator_prev(i)) {
-        assert_true(row > 0 && bytes_equal(kv_iterator_key(i), key_of(&rows, --row)));
+        assert_true(row > 0);
+        row--;
+        assert_true(bytes_equal(kv_iterator_key(i), key_of(&rows, row)));
         const uint64_t blocks = rocksdb_perfcontext_metric(counters, rocksdb_block_read_count);
         if (blocks != before)
             usleep(100); /* as on a disk */

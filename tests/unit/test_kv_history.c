@@ -83,6 +83,7 @@ struct view {
 static void expect_row(const struct view *v, unsigned key, const struct bytes *value)
 {
     char text[TEXT_BYTES];
+    CHECK(key < KEYS);
     const unsigned wanted = v->life->written_by[v->flush][key];
     const bool is_right =
         value == NULL ? wanted == 0 : bytes_equal(*value, value_of(text, key, wanted));

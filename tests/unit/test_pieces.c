@@ -15,7 +15,7 @@
 
 #define OK "+OK\r\n"
 
-static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
+[[gnu::nonstring]] static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
 static struct world w;
 
 static int begin(void **state)

@@ -12,7 +12,7 @@
 
 static bool is_out_of_threads;
 
-__typeof__(thread_try_start) __real_thread_try_start, __wrap_thread_try_start;
+typeof(thread_try_start) __real_thread_try_start, __wrap_thread_try_start;
 
 int __wrap_thread_try_start(pthread_t *thread, const char *name, void *(*run)(void *),
                             void *context)

@@ -20,7 +20,7 @@
 #define ROWS_MAX 16384
 #define ROUNDS 500
 
-static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
+[[gnu::nonstring]] static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
 
 /* --- a state with something of everything ----------------------------------------------------- */
 

@@ -223,7 +223,7 @@ static void measure(struct bench *b, const struct workload *w)
 
 int main(int argc, char **argv)
 {
-    static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
+    [[gnu::nonstring]] static const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
     struct bench b = {.keys = argc > 1 ? strtoull(argv[1], NULL, 10) : 500000, .index = 1};
     struct kv_mem_disk *disk = kv_mem_disk_new(1);
     struct kv *kv = open_state(disk);

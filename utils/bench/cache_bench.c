@@ -165,7 +165,7 @@ static void scan(struct keyspace *k, const char *what)
 
 static void bench_objects(struct kv *kv, size_t rows)
 {
-    const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
+    [[gnu::nonstring]] const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
     struct cache *c = cache_new(kv, (size_t)4 << 30);
     struct keyspace *k = keyspace_open(c, hash_key);
     struct prng p;

@@ -128,7 +128,7 @@ static void flush(struct cache *c, struct kv *kv)
 
 static void bench(struct kv *kv, uint64_t members)
 {
-    const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
+    [[gnu::nonstring]] const uint8_t hash_key[SIPHASH_KEY_SIZE] = "sixteen bytes...";
     struct cache *c = cache_new(kv, (size_t)8 << 30);
     struct keyspace *k = keyspace_open(c, hash_key);
     keyspace_entry_begin(k, 1, 1, 1);

@@ -26,7 +26,7 @@
 static struct file {
     int fd;
     uint64_t size;
-} * files;
+} *files;
 static size_t file_count;
 
 static void *serve(void *context)
@@ -61,7 +61,7 @@ int main(int count, char **words)
     files = xcalloc((size_t)count, sizeof(*files));
     for (int i = 2; i < count; i++) {
         const int fd = open(words[i], O_RDONLY | O_CLOEXEC);
-        const off_t size = lseek(fd, 0, SEEK_END);
+        const off_t size = fd < 0 ? 0 : lseek(fd, 0, SEEK_END);
         if (size <= BLOCK_BYTES || posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM) != 0)
             panic("%s cannot be read, or is too small", words[i]);
         files[file_count++] = (struct file){fd, (uint64_t)size};
@@ -70,7 +70,8 @@ int main(int count, char **words)
                                    .sin_port = htons((uint16_t)strtoul(words[1], NULL, 10)),
                                    .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (bind(listener, (const struct sockaddr *)&at, sizeof(at)) != 0 || listen(listener, 511) != 0)
+    if (listener < 0 || bind(listener, (const struct sockaddr *)&at, sizeof(at)) != 0 ||
+        listen(listener, 511) != 0)
         panic("cannot listen: %s", strerror(errno));
     for (int fd; (fd = accept(listener, NULL, NULL)) >= 0;) {
         pthread_t thread;

@@ -140,8 +140,7 @@ struct sim {
 };
 
 /* A law is broken: prints it with the seed and aborts. */
-void sim_fail(const struct sim *s, const char *format, ...) __attribute__((noreturn))
-PRINTF_LIKE(2, 3);
+[[noreturn]] void sim_fail(const struct sim *s, const char *format, ...) PRINTF_LIKE(2, 3);
 
 /* Nodes 1 .. node_count on empty disks, the first voter_count of them voters, all up. */
 struct sim *sim_new(uint64_t seed, size_t node_count, size_t voter_count,
