@@ -4,6 +4,9 @@ import { defineConfig } from 'vite';
 // the server's content security policy can be strict.
 export default defineConfig({
   base: '/',
-  esbuild: { jsx: 'automatic' },
-  build: { target: 'es2021', assetsInlineLimit: 0, modulePreload: { polyfill: false } },
+  build: {
+    assetsInlineLimit: 0,
+    modulePreload: { polyfill: false },
+    rolldownOptions: { output: { comments: { legal: true } } }, // React's copyright notice stays in the script
+  },
 });
