@@ -11,7 +11,7 @@ export function wordOf(bytes: Uint8Array): Word {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
-    return { base64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) };
+    return { base64: bytes.toBase64() };
   }
 }
 
@@ -28,7 +28,7 @@ export function shownBytes(base64: string): string {
 // Text that was cut off in the middle of a character: without what is left of that one.
 export function withoutTorn(word: Word): Word {
   if (!isBinary(word)) return word;
-  const bytes = Uint8Array.from(atob(word.base64), (c) => c.charCodeAt(0));
+  const bytes = Uint8Array.fromBase64(word.base64);
   for (let torn = 1; torn <= 3 && torn < bytes.length; torn++) {
     const whole = wordOf(bytes.subarray(0, bytes.length - torn));
     if (!isBinary(whole)) return whole;

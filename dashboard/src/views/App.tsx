@@ -28,9 +28,9 @@ function tabOfAddress(): Tab {
 
 export function App({ engine }: { engine: Engine }) {
   return (
-    <EngineContext.Provider value={engine}>
+    <EngineContext value={engine}>
       <Page />
-    </EngineContext.Provider>
+    </EngineContext>
   );
 }
 

@@ -1,4 +1,4 @@
-import { type FormEvent, type KeyboardEvent, useRef, useState } from 'react';
+import { type KeyboardEvent, type SubmitEvent, useRef, useState } from 'react';
 import type { CommandAnswer } from '../api/types';
 import { reason } from '../engine';
 import { clock, count, micros } from '../state/format';
@@ -31,7 +31,7 @@ export function Console() {
   const finish = (id: number, change: Partial<Exchange>) =>
     setList((all) => all.map((exchange) => (exchange.id === id ? { ...exchange, ...change } : exchange)));
 
-  const submit = async (event: FormEvent) => {
+  const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const id = next.current++;
     recalled.current = -1;

@@ -1,4 +1,4 @@
-import { type FormEvent, useCallback, useEffect, useRef, useState } from 'react';
+import { type SubmitEvent, useCallback, useEffect, useRef, useState } from 'react';
 import type { Engine } from '../engine';
 import { reason } from '../engine';
 import { PIECES_MAX, peekCommand, type Table, tableOf, TEXT_MAX } from '../state/browse';
@@ -68,7 +68,7 @@ export function Data() {
     setFound(nothingYet);
     void search(nothingYet, [], match || '*', database);
   };
-  const submit = (event: FormEvent) => {
+  const submit = (event: SubmitEvent) => {
     event.preventDefault();
     anew(pattern, db);
   };

@@ -1,11 +1,11 @@
-import { type FormEvent, useState } from 'react';
+import { type SubmitEvent, useState } from 'react';
 import { reason } from '../engine';
 import { useEngine } from './hooks';
 
 export function Login() {
   const engine = useEngine();
   const [trouble, setTrouble] = useState('');
-  const submit = (event: FormEvent<HTMLFormElement>) => {
+  const submit = (event: SubmitEvent<HTMLFormElement>) => {
     event.preventDefault();
     const form = new FormData(event.currentTarget);
     engine

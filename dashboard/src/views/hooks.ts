@@ -1,4 +1,4 @@
-import { createContext, useContext, useEffect, useRef, useSyncExternalStore } from 'react';
+import { createContext, useContext, useEffect, useEffectEvent, useSyncExternalStore } from 'react';
 import type { Engine } from '../engine';
 
 export const EngineContext = createContext<Engine | undefined>(undefined);
@@ -12,12 +12,11 @@ export function useEngine(): Engine {
 
 // Calls draw before each frame of the screen, with the milliseconds since the last.
 export function useFrames(draw: (elapsedMs: number) => void): void {
-  const latest = useRef(draw);
-  latest.current = draw;
+  const onFrame = useEffectEvent(draw);
   useEffect(() => {
     let last = performance.now();
     let frame = requestAnimationFrame(function next(now) {
-      latest.current(now - last);
+      onFrame(now - last);
       last = now;
       frame = requestAnimationFrame(next);
     });
