@@ -9,8 +9,12 @@ log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 cd "$top/dashboard" || exit 1
 
+is_installed() {
+    [ -e node_modules/.package-lock.json ] && [ ! package-lock.json -nt node_modules/.package-lock.json ]
+}
+
 "$top/deps/install.sh" --browser || exit $UNREACHABLE
-if ! { [ -d node_modules ] || npm ci --ignore-scripts >"$log" 2>&1; }; then
+if ! { is_installed || npm ci --ignore-scripts >"$log" 2>&1; }; then
     tail -20 "$log"
     npm ping >/dev/null 2>&1 || exit $UNREACHABLE
     exit 1
