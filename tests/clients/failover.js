@@ -1,23 +1,24 @@
 // failover.js LIBRARY MODE PORT... -- counts until SIGTERM, while tests/clients/run kills leaders.
+// MODE: plain, cluster or sentinel, in the libraries' default of RESP3; or the same with -resp2 at its end.
 'use strict';
 const assert = require('assert');
 const Redis = require('ioredis');
 const {createClient, createCluster, createSentinel, ErrorReply} = require('redis');
 
-const [library, mode, ...ports] = process.argv.slice(2);
+const [library, variant, ...ports] = process.argv.slice(2);
+const [mode, version] = variant.split('-');
+const protocol = version === 'resp2' ? {[library === 'ioredis' ? 'protocol' : 'RESP']: 2} : {};
 const nodes = ports.map((port) => ({host: '127.0.0.1', port: Number(port)}));
 const socket = {connectTimeout: 1000, reconnectStrategy: 100};
-// node-redis 5.9 never reconnects after a reset during its CLIENT SETINFO, with Redis as here.
-const quiet = {disableClientInfo: true};
 const retrying = {retryStrategy: () => 100, connectTimeout: 1000, maxRetriesPerRequest: null};
 const clients = {
-  'ioredis plain': () => new Redis({...nodes[0], ...retrying}),
-  'ioredis cluster': () => new Redis.Cluster(nodes, {clusterRetryStrategy: () => 100, redisOptions: {connectTimeout: 1000}}),
-  'ioredis sentinel': () => new Redis({sentinels: nodes, name: 'mymaster', sentinelRetryStrategy: () => 100, ...retrying}),
-  'node-redis plain': () => createClient({socket: {...nodes[0], ...socket}, ...quiet}),
-  'node-redis cluster': () => createCluster({rootNodes: nodes.map((node) => ({socket: node})), defaults: {socket, ...quiet}}),
-  'node-redis sentinel': () => createSentinel({name: 'mymaster', sentinelRootNodes: nodes, scanInterval: 500,
-    nodeClientOptions: quiet, sentinelClientOptions: quiet}),
+  'ioredis plain': () => new Redis({...nodes[0], ...retrying, ...protocol}),
+  'ioredis cluster': () => new Redis.Cluster(nodes, {clusterRetryStrategy: () => 100,
+    redisOptions: {connectTimeout: 1000, ...protocol}}),
+  'ioredis sentinel': () => new Redis({sentinels: nodes, name: 'mymaster', sentinelRetryStrategy: () => 100, ...retrying, ...protocol}),
+  'node-redis plain': () => createClient({socket: {...nodes[0], ...socket}, ...protocol}),
+  'node-redis cluster': () => createCluster({rootNodes: nodes.map((node) => ({socket: node})), defaults: {socket}, ...protocol}),
+  'node-redis sentinel': () => createSentinel({name: 'mymaster', sentinelRootNodes: nodes, scanInterval: 500, ...protocol}),
 };
 
 const expected = process.env.AVOW_SHEDS ? /^(CLUSTERDOWN|UNCERTAIN|MOVED)/ : /^LOADING/; // a Redis that restarts has no other

@@ -1,4 +1,5 @@
 // tour_ioredis.js -- ioredis against three nodes: each part writes through one and reads through another.
+// With its default settings, which are RESP3, then the same tour in RESP2.
 'use strict';
 const assert = require('assert');
 const Redis = require('ioredis');
@@ -159,9 +160,16 @@ part('pub-sub', async ([a, b]) => {
 });
 
 async function main() {
-  const clients = ports.map((port) => new Redis({port, host: '127.0.0.1', maxRetriesPerRequest: 3, tls}));
-  const failed = await take(clients);
-  await Promise.all(clients.map((client) => client.quit()));
+  let failed = 0;
+  for (const [version, options] of [[3, {}], [2, {protocol: 2}]]) {
+    console.log(`RESP${version}`);
+    const clients = ports.map((port) => new Redis({port, host: '127.0.0.1', maxRetriesPerRequest: 3, tls, ...options}));
+    for (const client of clients) // it falls back to RESP2 without a word
+      assert.match(await client.client('INFO'), new RegExp(` resp=${version}\\b`));
+    await clients[0].flushall();
+    failed += await take(clients);
+    await Promise.all(clients.map((client) => client.quit()));
+  }
   process.exit(failed === 0 ? 0 : 1);
 }
 

@@ -1,4 +1,4 @@
-// tour_node_redis.js -- node-redis in RESP3 on all nodes, then the same tour in RESP2.
+// tour_node_redis.js -- node-redis with its default settings, which are RESP3, on all nodes, then the same tour in RESP2.
 'use strict';
 const assert = require('assert');
 const {createClient, WatchError} = require('redis');
@@ -8,8 +8,8 @@ const {part, take, ports, tls} = require('./tour');
 const same = (got, want) => assert.deepStrictEqual(JSON.parse(JSON.stringify(got)), want);
 
 part('strings', async ([a, b, c]) => {
-  assert.strictEqual(await a.set('s', 'one', {EX: 100, NX: true}), 'OK');
-  assert.strictEqual(await b.set('s', 'two', {NX: true}), null);
+  assert.strictEqual(await a.set('s', 'one', {expiration: {type: 'EX', value: 100}, condition: 'NX'}), 'OK');
+  assert.strictEqual(await b.set('s', 'two', {condition: 'NX'}), null);
   assert.strictEqual(await c.get('s'), 'one');
   assert.strictEqual(await c.getSet('s', 'three'), 'one');
   assert.strictEqual(await a.mSet({m1: '1', m2: '2'}), 'OK');
@@ -74,8 +74,7 @@ part('zsets', async ([a, b]) => {
   assert.strictEqual(await a.zIncrBy('z', 0.25, 'two'), 2.25);
   same(await a.zPopMax('z'), {value: 'two', score: 2.25});
   assert.strictEqual(await a.zAdd('zi', {score: Infinity, value: 'far'}), 1);
-  if (b.options.RESP === 3) // of RESP2's "inf" the library makes NaN, with any server
-    assert.strictEqual(await b.zScore('zi', 'far'), Infinity);
+  assert.strictEqual(await b.zScore('zi', 'far'), Infinity);
 });
 
 part('streams', async ([a, b]) => {
@@ -143,13 +142,14 @@ part('pub-sub', async ([a, b]) => {
 
 async function main() {
   let failed = 0;
-  for (const version of [3, 2]) {
+  for (const [version, options] of [[3, {}], [2, {RESP: 2}]]) {
     console.log(`RESP${version}`);
     const clients = ports.map((port) => createClient(
-      {RESP: version, socket: {host: '127.0.0.1', port, tls: tls !== undefined, ...tls}}));
+      {...options, socket: {host: '127.0.0.1', port, tls: tls !== undefined, ...tls}}));
     for (const client of clients) {
       client.on('error', (error) => console.log(`connection: ${error.message}`));
       await client.connect();
+      assert.strictEqual((await client.clientInfo()).resp, version);
     }
     await clients[0].flushAll();
     failed += await take(clients);
