@@ -50,12 +50,15 @@ AVOW_CFLAGS="$AVOW_CFLAGS -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototype
 AC_CHECK_DECL([__clang__], [], [AVOW_CFLAGS="$AVOW_CFLAGS -fzero-init-padding-bits=all"])
 AVOW_CFLAGS="$AVOW_CFLAGS -Werror=return-type"
 AS_IF([test "x$enable_werror" = xyes], [AVOW_CFLAGS="$AVOW_CFLAGS -Werror"])
-AVOW_LDFLAGS="-rdynamic"
+# Only Debian's own GCC has --build-id and --as-needed as defaults. The packages of debug symbols need the first. Without
+# the second the server would load all of libevent beside its parts, which the image does not have.
+AVOW_LDFLAGS="-rdynamic -Wl,--build-id"
 AS_IF([test "x$enable_sanitizers" != xno && test "x$enable_sanitizers" != x],
   [AVOW_CFLAGS="$AVOW_CFLAGS -fsanitize=$enable_sanitizers -fno-sanitize-recover=all"
    AVOW_LDFLAGS="$AVOW_LDFLAGS -fsanitize=$enable_sanitizers"
    with_jemalloc=no
-   enable_lto=no])
+   enable_lto=no],
+  [AVOW_LDFLAGS="$AVOW_LDFLAGS -Wl,--as-needed"])
 
 # A request passes small functions of many files, so the server gains by inlining across them.
 # Objects also hold plain code, which the tests and tools link in a fraction of the time. Values
