@@ -86,6 +86,7 @@ def main() -> None:
         return
     configure()
     build(name)
+    run("rm", "-f", "--", file)  # podman does not replace it
     run("podman", "save", "--format", "docker-archive", "-o", file, name)
 
 
