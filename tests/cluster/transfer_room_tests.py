@@ -65,8 +65,14 @@ def a_backup_that_hangs_does_not_keep_the_node_s_disk_full() -> None:
     node, far = cluster.nodes[0], os.path.join(cluster.directory, "far")
     os.mkdir(far)
     with SmallDisk(node.home, 2 * DISK_MIB) as disk, cluster:
-        def checkpoint_tables() -> list[int]:
-            return [size for path, size in node.tables().items() if "/checkpoint" in path]
+        def checkpoint_tables() -> set[str]:
+            return {os.path.basename(path) for path in node.tables() if "/checkpoint" in path}
+
+        def own_bytes() -> int:
+            """Without the checkpoint's files: the trash keeps its names for them until the checkpoint goes."""
+            held = checkpoint_tables()
+            return sum(size for path, size in node.tables().items()
+                       if "/checkpoint" not in path and not ("/trash/" in path and os.path.basename(path) in held))
 
         def fill_up() -> None:
             disk.settle()
@@ -81,9 +87,10 @@ def a_backup_that_hangs_does_not_keep_the_node_s_disk_full() -> None:
         client.send("RAFT", "BACKUP", far + "/backups")
         wait_for("nothing is copied", lambda: far_disk.hits > 0)
         node.call("FLUSHALL")
-        wait_for("it is not flushed", lambda: sum(node.tables().values()) - sum(checkpoint_tables()) < 1 << 20)
+        wait_for("it is not flushed", lambda: own_bytes() < 1 << 20)
         fill_up()
         wait_for("the files stay", lambda: not checkpoint_tables(), 40)
+        wait_for("the trash keeps them", lambda: own_bytes() < 1 << 20)
         cluster.wait_writable(60)
         far_disk.heal()
         try:
