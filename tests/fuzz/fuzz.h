@@ -4,7 +4,7 @@
  * Linked with fuzz.c it is a program for `make check`: all files of its corpus folder, then
  * mutations of them by a seed. With libFuzzer, leave fuzz.c out:
  *
- *     clang-22 -std=gnu23 -D_GNU_SOURCE -g -O1 -fsanitize=fuzzer,address -Isrc -Itests/fuzz \
+ *     clang-22 -std=gnu23 -D_GNU_SOURCE= -g -O1 -fsanitize=fuzzer,address -Isrc -Itests/fuzz \
  *         tests/fuzz/fuzz_resp.c src/resp/resp_*.c src/base/[a-z]*.c -lmpfr -lm -o fuzz_resp
  *     ./fuzz_resp tests/fuzz/corpus/resp
  *
