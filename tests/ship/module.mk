@@ -20,4 +20,4 @@ check-compose:
 	python3 $(srcdir)/%D%/check-compose
 .PHONY: check-compose
 
-dist_check_SCRIPTS += %D%/check-kubernetes %D%/check-build-depends
+dist_check_SCRIPTS += %D%/check-kubernetes %D%/check-build-depends %D%/check-image-libraries
