@@ -21,6 +21,9 @@
 #define FEW_DEADLINES 8 /* one key of so many: the index is the shorter way */
 /* Hashes with deadlines of fields. More could hide all keys from a look at the index's front. */
 #define TIMED_MAX (ROWS_MAX / 4)
+/* Eviction is behind by this part of maxmemory, or by so many bytes; apply depends on both. */
+#define BEHIND_PART 8
+#define BEHIND_BYTES ((uint64_t)64 << 20)
 #define OVERFULL_ROW "overfull"
 
 struct candidate {
@@ -353,6 +356,26 @@ bool evict_key(struct keyspace *k, const struct evict_name *name, uint32_t *sele
         object_delete(&o);
     object_close(&o);
     return is_same;
+}
+
+bool evict_changed_key(struct keyspace *k, const struct evict_name *name, bool needs_deadline,
+                       uint32_t *selected)
+{
+    struct object o;
+    if (keyspace_database_of(k, name->db, selected) == NULL)
+        return false;
+    const bool goes =
+        object_open(k, *selected, name->name, &o) && (!needs_deadline || o.deadline != 0);
+    if (goes)
+        object_delete(&o);
+    object_close(&o);
+    return goes;
+}
+
+bool evict_is_behind(const struct keyspace *k, uint64_t maxmemory)
+{
+    const uint64_t used = keyspace_used_bytes(k);
+    return used > maxmemory && used - maxmemory > MIN(maxmemory / BEHIND_PART, BEHIND_BYTES);
 }
 
 uint64_t evict_overfull_bytes(struct keyspace *k)

@@ -1,7 +1,8 @@
 /* evict.h -- which keys are given up when maxmemory is reached, and giving them up.
  *
  * The leader chooses, by what it knows of their use (access.h), and names them in the log; every
- * node deletes what is named. A key that has changed since it was chosen stays: its stamp tells. */
+ * node deletes what is named. A key that has changed since it was chosen (its stamp tells) is in
+ * use, and stays while eviction keeps up without it. */
 
 #ifndef KEYSPACE_EVICT_H
 #define KEYSPACE_EVICT_H
@@ -60,6 +61,11 @@ static inline struct evict_name evict_read_name(struct reader *names)
 
 /* Deletes the key, if it is as it was when it was chosen; *selected: its database (0 .. 15). */
 bool evict_key(struct keyspace *k, const struct evict_name *name, uint32_t *selected);
+/* Deletes it however it has changed, if it has a deadline where one is needed. */
+bool evict_changed_key(struct keyspace *k, const struct evict_name *name, bool needs_deadline,
+                       uint32_t *selected);
+/* Whether the data is so far above maxmemory that changed keys must go, too. */
+bool evict_is_behind(const struct keyspace *k, uint64_t maxmemory);
 
 /* What is too much because a setting changed is no sign that eviction falls behind the writes. So
  * the row "S" "overfull" holds the used bytes:8 of that moment, and then the least since, until

@@ -262,7 +262,31 @@ static void run_expire_due(struct machine *m, struct exec *x, const struct reque
     tell_expired(x);
 }
 
-/* Each as it was when the leader chose it, or not at all. */
+static struct evict_name next_victim(struct reader *names)
+{
+    const struct evict_name name = evict_read_name(names);
+    if (names->failed)
+        panic("a committed eviction has malformed names");
+    return name;
+}
+
+/* A key that is written without a pause is never as the leader saw it, and would grow for ever. The
+ * settings are those of now: they may have changed since the choice. */
+static void evict_changed(struct exec *x, struct bytes victims)
+{
+    struct reader names;
+    if (x->level < FEATURE_LEVEL_EVICTS_CHANGED || !settings_evict(x->settings))
+        return;
+    reader_init(&names, victims);
+    while (reader_left(&names) > 0 && evict_is_behind(x->keyspace, x->settings->maxmemory)) {
+        const struct evict_name name = next_victim(&names);
+        uint32_t db;
+        if (evict_changed_key(x->keyspace, &name, settings_evict_timed(x->settings), &db))
+            key_event(x, EVENT_EVICTED, "evicted", db, name.name);
+    }
+}
+
+/* First those that are as they were when the leader chose them. */
 static void run_evict(const struct machine *m, struct exec *x, const struct request *r)
 {
     struct reader names;
@@ -270,13 +294,12 @@ static void run_evict(const struct machine *m, struct exec *x, const struct requ
         return;
     reader_init(&names, r->args[0]);
     while (reader_left(&names) > 0) {
-        const struct evict_name name = evict_read_name(&names);
+        const struct evict_name name = next_victim(&names);
         uint32_t db;
-        if (names.failed)
-            panic("a committed eviction has malformed names");
         if (evict_key(x->keyspace, &name, &db))
             key_event(x, EVENT_EVICTED, "evicted", db, name.name);
     }
+    evict_changed(x, r->args[0]);
     evict_note_progress(x->keyspace, x->settings->maxmemory);
     tell_expired(x);
 }

@@ -544,6 +544,46 @@ static void what_the_leader_evicts_is_deleted_and_told(void **state)
     world_clear(&w);
 }
 
+/* Keys a and b hold a megabyte each. Both are chosen, and both grow before the eviction. */
+static void a_key_that_keeps_growing_is_evicted_far_above_maxmemory(void **state)
+{
+    (void)state;
+    const struct {
+        uint32_t level;
+        const char *settings, *between, *events;
+    } rows[] = {
+        {22, "maxmemory 500kb maxmemory-policy allkeys-lru", "PING", "evicted a|evicted b|"},
+        {21, "maxmemory 500kb maxmemory-policy allkeys-lru", "PING", ""},
+        {22, "maxmemory 1500kb maxmemory-policy allkeys-lru", "PING", "evicted a|"},
+        {22, "maxmemory 1900kb maxmemory-policy allkeys-lru", "PING", ""}, /* not far above */
+        {22, "maxmemory 500kb maxmemory-policy volatile-lru", "PERSIST a", "evicted b|"},
+        {22, "maxmemory 500kb maxmemory-policy allkeys-lru", "DEL a", "evicted b|"},
+        {22, "maxmemory 500kb maxmemory-policy noeviction", "PING", ""},
+        {22, "maxmemory 0 maxmemory-policy allkeys-lru", "PING", ""},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct world w;
+        world_init(&w, 8 << 20);
+        world_raise_level(&w, rows[i].level);
+        run(&w, "SET a 1 EX 1000");
+        run(&w, "SET b 1 EX 2000");
+        struct evictor *e = evictor_new();
+        struct bytes names;
+        const struct evict_rule soonest = {EVICT_SOONEST, true};
+        assert_true(evictor_choose(e, w.k, soonest, (struct evict_need){.bytes = 1000}, &names) > 0);
+        run(&w, "SETRANGE a 1000000 x");
+        run(&w, "SETRANGE b 1000000 x");
+        run(&w, rows[i].between);
+        assert_string_equal(set_settings(&w, rows[i].settings), "+OK\r\n");
+        buf_reset(&w.events);
+        apply_request_of(&w, &(struct request){.kind = REQ_EVICT, .args = &names, .arg_count = 1});
+        buf_append_u8(&w.events, 0);
+        assert_string_equal((const char *)buf_data(&w.events), rows[i].events);
+        evictor_free(e);
+        world_clear(&w);
+    }
+}
+
 static void settings_are_set_all_or_none(void **state)
 {
     (void)state;
@@ -930,6 +970,7 @@ int main(void)
         cmocka_unit_test(settings_are_set_all_or_none),
         cmocka_unit_test(a_policy_evicts_when_it_is_set_from_its_feature_level_on),
         cmocka_unit_test(what_the_leader_evicts_is_deleted_and_told),
+        cmocka_unit_test(a_key_that_keeps_growing_is_evicted_far_above_maxmemory),
         cmocka_unit_test(what_hangs_on_the_feature_level_takes_that_of_its_place_in_the_log),
         cmocka_unit_test(a_command_below_its_feature_level_stops_the_node),
         cmocka_unit_test(a_script_does_not_find_commands_of_a_higher_level),
