@@ -1,5 +1,5 @@
 /* rdb.h -- values as bytes in the form of Redis 7.0 (RDB version 10): what DUMP gives and RESTORE
- * takes. Written as Redis writes them; read in all forms that Redis 8.8 (version 14) and Valkey 9
+ * takes. Written as Redis writes them; read in all forms that Redis 8.10 (version 15) and Valkey 9
  * (80) write, except for types that are not here. What 7.0 does not know is written as the first
  * version that does: a Redis that would lose it refuses the payload.
  *
@@ -24,6 +24,7 @@ struct settings;
 #define RDB_VERSION_ARRAY 14
 #define RDB_VERSION_PRODUCERS 13 /* of streams: what producers have added, */
 #define RDB_VERSION_RELEASED 14  /* and entries that were given back */
+#define RDB_VERSION_TEMPLATES 15
 #define RDB_VERSION_VALKEY 80 /* and above; type 22 is another than in Redis */
 #define RDB_LEVEL_TIMED 2 /* feature level from which on all members write and take those */
 #define RDB_LEVEL_NEWER 4 /* and read payloads of any version whose type they know */
@@ -32,6 +33,7 @@ struct settings;
 #define RDB_LEVEL_NO_ZERO_ID 21 /* a stream's node that begins at 0-0 is refused */
 #define RDB_LEVEL_LIVE_IDS 21 /* ids of a stream are judged by the entries that are there */
 #define RDB_LEVEL_BOUNDS 21 /* for deadlines of fields, and what one string unpacks to */
+#define RDB_LEVEL_TEMPLATES 22 /* hashes that have one, and payloads without a checksum */
 #define RDB_FOOTER_SIZE 10
 
 struct rdb_limits {

@@ -15,8 +15,8 @@ enum rdb_type { /* as the first byte says; modules' are none of ours */
     RDB_HASH_TIMED = 24, RDB_HASH_TIMED_LISTPACK = 25, /* of 7.4: the same */
     RDB_STREAM_4 = 26, RDB_STREAM_5 = 27,              /* of 8.6 and 8.8 */
     RDB_ARRAY = 28,                                    /* of 8.8 */
-    RDB_HASH_NAMES_LISTPACK = 29, RDB_HASH_TEMPLATE_LISTPACK = 30, /* of 8.10, which no node */
-    RDB_HASH_NAMES_STRINGS = 31, RDB_HASH_TEMPLATE_STRINGS = 32,   /* reads (rdb_templates.h) */
+    RDB_HASH_NAMES_LISTPACK = 29, RDB_HASH_TEMPLATE_LISTPACK = 30, /* of 8.10; those that name */
+    RDB_HASH_NAMES_STRINGS = 31, RDB_HASH_TEMPLATE_STRINGS = 32,   /* a template are of files */
     RDB_LIBRARY = 245,
 };
 
@@ -35,6 +35,7 @@ enum rdb_opcode { /* in a file, in the place of a type; libraries: RDB_LIBRARY *
     RDB_OPCODE_END = 255,
 };
 
+enum rdb_names { RDB_NAMES_IN_LISTPACK, RDB_NAMES_AS_STRINGS }; /* of RDB_HASH_NAMES_... */
 enum rdb_node { RDB_NODE_PLAIN = 1, RDB_NODE_LISTPACK = 2 }; /* of RDB_LIST_QUICKLIST_2 */
 
 /* A length's first byte: its two highest bits, or all of it. */

@@ -151,6 +151,12 @@ static bool add_scored(struct rdb_source *s, struct bytes element, double score)
     return true;
 }
 
+static bool read_one_string(struct rdb_source *s)
+{
+    struct bytes string;
+    return rdb_read_string(s, &string) && rdb_add(s, string);
+}
+
 /* Strings one by one: parts for each of the elements that a length promises. */
 static bool read_strings(struct rdb_source *s, uint64_t parts)
 {
@@ -343,13 +349,67 @@ static bool read_quicklist(struct rdb_source *s, enum blob_form form, bool kinds
     return true;
 }
 
-/* --- all types -------------------------------------------------------------------------------- */
+/* --- hashes with a template (Redis 8.10) ------------------------------------------------------ */
 
-static bool read_one_string(struct rdb_source *s)
+/* names come first in elements, and as many values behind them; each is put behind its name. */
+static void pair_up(struct rdb_value *v, size_t names)
 {
-    struct bytes string;
-    return rdb_read_string(s, &string) && rdb_add(s, string);
+    struct bytes *pairs = xmalloc(v->count * sizeof(*pairs));
+    for (size_t i = 0; i < names; i++) {
+        pairs[2 * i] = v->elements[i];
+        pairs[2 * i + 1] = v->elements[names + i];
+    }
+    free(v->elements);
+    v->elements = pairs;
+    v->capacity = v->count;
 }
+
+static bool read_names(struct rdb_source *s)
+{
+    uint64_t form;
+    struct bytes bytes;
+    if (!rdb_read_length(s, &form))
+        return false;
+    if (form == RDB_NAMES_AS_STRINGS)
+        return read_strings(s, 1);
+    return rdb_corrupt_unless(s, form == RDB_NAMES_IN_LISTPACK) && rdb_read_string(s, &bytes) &&
+           add_all(s, BLOB_LISTPACK, bytes);
+}
+
+/* The first element is the template's id, which means nothing outside of its server. */
+static bool read_packed_values(struct rdb_source *s)
+{
+    struct bytes bytes;
+    struct blob b;
+    struct blob_element e;
+    if (!rdb_read_string(s, &bytes))
+        return false;
+    blob_open(&b, BLOB_LISTPACK, bytes);
+    if (!rdb_corrupt_unless(s, blob_next(&b, &e) && e.is_number))
+        return false;
+    while (blob_next(&b, &e))
+        if (!rdb_add(s, element_text(s, &e)))
+            return false;
+    return rdb_corrupt_unless(s, blob_is_whole(&b));
+}
+
+static bool read_with_names(struct rdb_source *s, bool is_packed)
+{
+    if (!read_names(s))
+        return false;
+    const size_t names = s->value->count;
+    if (!rdb_corrupt_unless(s, names > 0) || (is_packed && !read_packed_values(s)))
+        return false;
+    for (size_t i = 0; i < names && !is_packed; i++)
+        if (!read_one_string(s))
+            return false;
+    if (!rdb_corrupt_unless(s, s->value->count == 2 * names))
+        return false;
+    pair_up(s->value, names);
+    return true;
+}
+
+/* --- all types -------------------------------------------------------------------------------- */
 
 static enum type type_of(uint8_t rdb_type)
 {
@@ -364,6 +424,7 @@ static enum type type_of(uint8_t rdb_type)
         return TYPE_ZSET;
     case RDB_HASH: case RDB_HASH_ZIPMAP: case RDB_HASH_ZIPLIST: case RDB_HASH_LISTPACK:
     case RDB_HASH_TIMED: case RDB_HASH_TIMED_LISTPACK: case RDB_HASH_VALKEY:
+    case RDB_HASH_NAMES_LISTPACK: case RDB_HASH_NAMES_STRINGS:
         return TYPE_HASH;
     case RDB_STREAM: case RDB_STREAM_2: case RDB_STREAM_3: case RDB_STREAM_4: case RDB_STREAM_5:
         return TYPE_STREAM;
@@ -389,6 +450,8 @@ static bool read_value(struct rdb_source *s, uint8_t rdb_type)
         return read_timed_listpack(s);
     case RDB_HASH_VALKEY:
         return read_timed_valkey(s);
+    case RDB_HASH_NAMES_LISTPACK: case RDB_HASH_NAMES_STRINGS:
+        return read_with_names(s, rdb_type == RDB_HASH_NAMES_LISTPACK);
     case RDB_ZSET: case RDB_ZSET_2:
         return read_zset(s, rdb_type == RDB_ZSET_2);
     case RDB_HASH_ZIPMAP:
@@ -455,15 +518,31 @@ static uint16_t version_max(uint8_t rdb_type, uint32_t level)
     return level >= RDB_LEVEL_TIMED && is_timed(rdb_type) ? RDB_VERSION_TIMED : RDB_VERSION;
 }
 
+/* Redis 8.10 passes values on to its replicas and its AOF with 0 in place of the checksum. */
+static bool may_lack_sum(uint16_t version, uint32_t level)
+{
+    return level >= RDB_LEVEL_TEMPLATES && version >= RDB_VERSION_TEMPLATES &&
+           version < RDB_VERSION_VALKEY;
+}
+
 static bool has_footer(struct bytes payload, const struct rdb_limits *limits, uint16_t *version)
 {
     if (payload.size < RDB_FOOTER_SIZE)
         return false;
     const uint8_t *footer = bytes_data(payload) + payload.size - RDB_FOOTER_SIZE;
     const struct bytes summed = bytes_of(payload.data, payload.size - sizeof(uint64_t));
+    const uint64_t sum = get_le64(footer + 2);
     *version = get_le16(footer);
     return *version <= version_max(*bytes_data(payload), limits->level) &&
-           get_le64(footer + 2) == crc64(summed);
+           ((sum == 0 && may_lack_sum(*version, limits->level)) || sum == crc64(summed));
+}
+
+/* Of the types that came behind RDB_LEVEL_NEWER. */
+static uint32_t level_of(uint8_t rdb_type)
+{
+    if (rdb_type == RDB_HASH_NAMES_LISTPACK || rdb_type == RDB_HASH_NAMES_STRINGS)
+        return RDB_LEVEL_TEMPLATES;
+    return rdb_type == RDB_ARRAY ? RDB_LEVEL_ARRAY : RDB_LEVEL_NEWER;
 }
 
 /* RDB_OK, or why a value of this type is not read at this level. */
@@ -474,7 +553,7 @@ static enum rdb_result type_is_known(uint8_t rdb_type, uint16_t version, uint32_
         return is_newer || (is_timed(rdb_type) && level < RDB_LEVEL_TIMED) ? RDB_CORRUPT : RDB_OK;
     if (rdb_type == RDB_HASH_VALKEY && version < RDB_VERSION_VALKEY)
         return RDB_UNKNOWN_TYPE;
-    if (type_of(rdb_type) != TYPE_NONE && (rdb_type != RDB_ARRAY || level >= RDB_LEVEL_ARRAY))
+    if (type_of(rdb_type) != TYPE_NONE && level >= level_of(rdb_type))
         return RDB_OK;
     return rdb_type_name(rdb_type) == NULL ? RDB_CORRUPT : RDB_UNKNOWN_TYPE;
 }

@@ -8,8 +8,6 @@
 #include "command/rdb_parts.h"
 #include "import/rdb_forms.h"
 
-enum { NAMES_IN_LISTPACK, NAMES_AS_STRINGS };
-
 struct strings {
     struct buf sized; /* { size:4 a string as it stands in an RDB } */
     uint64_t count;
@@ -126,10 +124,10 @@ static bool read_names(struct input *in, struct strings *to)
     uint64_t form;
     if (!form_read_length(in, &form))
         return false;
-    if (form == NAMES_IN_LISTPACK)
+    if (form == RDB_NAMES_IN_LISTPACK)
         return read_listpack(in, NULL, to);
-    return form == NAMES_AS_STRINGS ? read_counted(in, to)
-                                    : input_fail(in, "names of fields in an unknown form");
+    return form == RDB_NAMES_AS_STRINGS ? read_counted(in, to)
+                                        : input_fail(in, "names of fields in an unknown form");
 }
 
 static bool put_pairs(struct input *in, const struct strings *names, const struct strings *values,

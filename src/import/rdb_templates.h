@@ -6,7 +6,8 @@
  *                                      1  count  name ...    values
  *
  * Values are a listpack whose first element is the template's id, or a string for each name; in a
- * file the id stands before those strings. A node knows none of these types. */
+ * file the id stands before those strings. Nodes take only the DUMP, from feature level 22 on, and
+ * only whole: a plain hash can go in pieces, and to any node. */
 
 #ifndef IMPORT_RDB_TEMPLATES_H
 #define IMPORT_RDB_TEMPLATES_H

@@ -309,6 +309,12 @@ def hashes_with_templates_come_as_plain_ones() -> None:
                 process.terminate()
         assert process.returncode == 0
         check({**in_file, **dict.fromkeys(own, small)})
+        passed_on = b"".join(encode(["RESTORE", key, 0, own[key] + b"\x0f\x00" + bytes(8), "REPLACE"]) for key in (b"a", b"b", b"d"))
+        with server_of(head + keys + end, {}, passed_on) as address:
+            node.call("REPLICAOF", *address)
+            wait_until(lambda: is_connected(node) and node.call("EXISTS", "d") == 1, "REPLICAOF waits at a template")
+            node.call("REPLICAOF", "NO", "ONE")
+        check({**in_file, b"d": small})
         for wrong, says in ((b"\x20\x01d\x06" + values, "a template that is not there"), (b"\xf2\x05\x00", "the same id"),
                             (b"\x1e\x01d" + listpack(5, 42), "fewer values"), (b"\x1e\x01d" + listpack(b"x"), "be unpacked"),
                             (b"\x1f\x01d\x02", "an unknown form"), (b"\xf2\x06" + length(2 ** 32 - 1) + names, "byte ")):

@@ -305,6 +305,74 @@ static void an_element_that_no_row_takes_is_refused(void **state)
     world_close(&w);
 }
 
+/* Made by the description of the form, not by a server. A listpack is a string of 7 + n bytes. */
+#define NAMES_PACKED "\x00\x0f\x0f\0\0\0\x02\0\x07\x01\x84name\x05\xff"
+#define NAMES_STRINGS "\x01\x02\x01" "7" "\x04name"
+#define VALUES_PACKED "\x10\x10\0\0\0\x03\0\x05\x01\x2a\x01\x83" "ada" "\x04\xff"
+#define VALUES_STRINGS "\xc0\x2a\x03" "ada"
+
+static struct bytes restore_as(struct world *w, struct bytes value, uint16_t version, bool has_sum)
+{
+    struct buf b = {0};
+    buf_append_bytes(&b, value);
+    buf_append_le16(&b, version);
+    buf_append_le64(&b, has_sum ? crc64(buf_bytes(&b)) : 0);
+    const struct bytes reply = restore(w, buf_bytes(&b));
+    buf_clear(&b);
+    return reply;
+}
+
+static void hashes_with_a_template_become_plain_ones(void **state)
+{
+    (void)state;
+    const struct bytes right[] = {
+        BYTES("\x1d" NAMES_PACKED VALUES_PACKED), BYTES("\x1d" NAMES_STRINGS VALUES_PACKED),
+        BYTES("\x1f" NAMES_PACKED VALUES_STRINGS), BYTES("\x1f" NAMES_STRINGS VALUES_STRINGS),
+    };
+    const struct bytes wrong[] = {
+        BYTES("\x1d\x01\x01\x01n" VALUES_PACKED),                /* too many values */
+        BYTES("\x1d\x01\x03\x01l\x01m\x01n" VALUES_PACKED),      /* too few */
+        BYTES("\x1f\x01\x02\x01n\x01n" VALUES_STRINGS),          /* a name twice */
+        BYTES("\x1f\x02\x02\x01m\x01n" VALUES_STRINGS),          /* names in no known form */
+        BYTES("\x1f\x01\x00"),                                   /* no field */
+        BYTES("\x1d\x01\x01\x01n\x0c\x0c\0\0\0\x02\0\x81i\x02\x01\x01\xff"), /* no id */
+    };
+    const char *bad = "-ERR Bad data format\r\n";
+    struct world w;
+    world_open(&w, 64 << 20);
+    for (size_t i = 0; i < ARRAY_COUNT(right); i++) {
+        check(restore_as(&w, right[i], RDB_VERSION_TEMPLATES, true), "+OK\r\n", "restore");
+        check(world_run_line(&w, "hmget k 7 name"), "*2\r\n$2\r\n42\r\n$3\r\nada\r\n", "values");
+        check(world_run_line(&w, "hlen k"), ":2\r\n", "fields");
+        for (size_t size = 1; size < right[i].size; size++)
+            check(restore_as(&w, bytes_of(right[i].data, size), RDB_VERSION_TEMPLATES, true), bad,
+                  "cut short");
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(wrong); i++)
+        check(restore_as(&w, wrong[i], RDB_VERSION_TEMPLATES, true), bad, "damaged");
+    w.level = RDB_LEVEL_TEMPLATES - 1;
+    check(restore_as(&w, right[0], RDB_VERSION_TEMPLATES, true),
+          "-ERR Bad data format: this is a hash with a template, which AvowDB does not have\r\n",
+          "below its level");
+    world_close(&w);
+}
+
+static void only_the_redis_that_leaves_checksums_out_may(void **state)
+{
+    (void)state;
+    const char *wrong = "-ERR DUMP payload version or checksum are wrong\r\n";
+    const struct bytes string = BYTES("\x00\x01v");
+    struct world w;
+    world_open(&w, 64 << 20);
+    check(restore_as(&w, string, RDB_VERSION_TEMPLATES, false), "+OK\r\n", "8.10");
+    check(restore_as(&w, string, RDB_VERSION_TEMPLATES - 1, false), wrong, "8.8");
+    check(restore_as(&w, string, RDB_VERSION_VALKEY, false), wrong, "Valkey");
+    check(restore(&w, BYTES("\x00\x01v\x0f\x00\x01\0\0\0\0\0\0\0")), wrong, "another sum");
+    w.level = RDB_LEVEL_TEMPLATES - 1;
+    check(restore_as(&w, string, RDB_VERSION_TEMPLATES, false), wrong, "below its level");
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +385,8 @@ int main(void)
         cmocka_unit_test(streams_with_a_past_are_taken),
         cmocka_unit_test(deadlines_of_fields_end_where_redis_loads_them),
         cmocka_unit_test(an_element_that_no_row_takes_is_refused),
+        cmocka_unit_test(hashes_with_a_template_become_plain_ones),
+        cmocka_unit_test(only_the_redis_that_leaves_checksums_out_may),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
