@@ -392,13 +392,14 @@ static bool is_refused_now(const struct incoming *in, const struct command *comm
             !acl_check(conn_user(in->conn), &x, &denial));
 }
 
-/* When it runs, by the state of its place in the log. */
+/* When it runs, by the state of its place in the log. A stranger is let in by the state that its
+ * command leaves, so one that may change users is judged before. */
 static bool is_judged_later(const struct incoming *in, const struct command *command)
 {
     const struct session *session = &in->conn->session;
     const bool writes = in->conn->server->status.level >= FEATURE_LEVEL_OPEN_USER;
     const uint32_t plain = writes ? CMD_READ | CMD_WRITE : CMD_READ;
-    const uint32_t not_plain = CMD_LOCAL | CMD_BARRIER | CMD_TRY_READ;
+    const uint32_t not_plain = CMD_LOCAL | CMD_BARRIER | CMD_TRY_READ | CMD_ADMIN;
     return session->is_authenticated ? !runs_here(in, command)
                                      : (command->flags & plain) != 0 && !session->in_multi &&
                                            (command->flags & not_plain) == 0;

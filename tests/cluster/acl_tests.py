@@ -363,7 +363,19 @@ def without_a_majority_nobody_is_judged_but_on_the_machine():
     with_three(scenario, ("--quorum-wait-ms", "1000"))
 
 
+def the_client_that_locks_the_default_user_stays_in():
+    """As a script does that sets a new cluster up: else nobody could make the user that takes its place."""
+    with Cluster(2) as cluster:
+        cluster.form()
+        for node, rule in zip(cluster.nodes, (">secret", "off")):
+            first = Client(node.address)
+            assert first.call("ACL", "SETUSER", "default", rule) == b"OK"
+            assert is_error(answer(Client(node.address), "GET", "k"), "NOAUTH")
+            assert answer(first, "ACL", "SETUSER", "default", "on", "nopass") == b"OK"
+
+
 TESTS = [
+    the_client_that_locks_the_default_user_stays_in,
     a_user_is_everywhere_with_the_ok,
     a_database_that_is_forbidden_is_so_on_every_way,
     connections_of_a_deleted_user_are_closed_on_every_node,
