@@ -87,9 +87,9 @@ struct slot *dispatch_slot(struct incoming *in)
     return new_slot(in);
 }
 
-static bool ends_transaction(const struct incoming *in)
+static bool is_exec(const struct incoming *in)
 {
-    return in->conn->session.in_multi && in->info != NULL && in->info->op == OP_EXEC;
+    return in->info != NULL && in->info->op == OP_EXEC;
 }
 
 /* Refused before it ran: a transaction that is being queued cannot run any more. A refused EXEC
@@ -99,7 +99,7 @@ static enum dispatch refuse(struct incoming *in, struct bytes text)
     struct session *session = &in->conn->session;
     if (in->info != NULL)
         in->info->rejected++;
-    if (ends_transaction(in))
+    if (session->in_multi && is_exec(in))
         session_multi_end(session);
     session->has_failed = session->in_multi;
     struct slot *slot = dispatch_slot(in);
@@ -114,7 +114,7 @@ static enum dispatch refuse(struct incoming *in, struct bytes text)
 /* The same in Redis's words. */
 static enum dispatch reject(struct incoming *in, struct bytes text)
 {
-    if (!ends_transaction(in))
+    if (!is_exec(in))
         return refuse(in, text);
     struct buf whole = {0};
     buf_append_string(&whole, "EXECABORT Transaction discarded because of: ");
@@ -122,6 +122,11 @@ static enum dispatch reject(struct incoming *in, struct bytes text)
     const enum dispatch outcome = refuse(in, buf_bytes(&whole));
     buf_clear(&whole);
     return outcome;
+}
+
+enum dispatch dispatch_refuse(struct incoming *in, const char *text)
+{
+    return refuse(in, bytes_from_string(text));
 }
 
 enum dispatch dispatch_reject(struct incoming *in, const char *text)

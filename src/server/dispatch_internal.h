@@ -23,6 +23,8 @@ void dispatch_begin_reply(struct exec *x, struct slot *slot, const struct incomi
 
 /* An error that also fails the transaction being queued; of EXEC, ends it as EXECABORT. */
 enum dispatch dispatch_reject(struct incoming *in, const char *text);
+/* The same, but EXEC gets the text as it is. */
+enum dispatch dispatch_refuse(struct incoming *in, const char *text);
 
 /* Runs what depends on nothing in flight: its reply waits in its slot. */
 enum dispatch dispatch_now(struct incoming *in);

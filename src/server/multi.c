@@ -119,10 +119,8 @@ static enum dispatch dispatch_exec(struct incoming *in)
         return exec_nothing(in, true);
     if (session->queue_count == 0 && session->watch_count == 0)
         return exec_nothing(in, false);
-    if (refusal_room(in->conn->server) != NULL) {
-        session_multi_end(session); /* first: else the error becomes an EXECABORT */
-        return dispatch_reject(in, refusal_room(in->conn->server));
-    }
+    if (refusal_room(in->conn->server) != NULL)
+        return dispatch_refuse(in, refusal_room(in->conn->server));
     if (postponed_any(in->conn) && (session->flags_any & (CMD_PUBSUB | CMD_TRY_READ)))
         return DISPATCH_LATER;
     struct request request;

@@ -480,6 +480,15 @@ static void a_password_keeps_others_out(void **state)
     check_call(2, READ, "GET a ");
 }
 
+/* Redis does not look whether a transaction was begun. */
+static void a_refused_exec_is_an_abort_without_multi_too(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "EXEC now\r\nEXEC\r\n");
+    assert_string_equal(received(w), "-EXECABORT Transaction discarded because of: wrong number of "
+                                     "arguments for 'exec' command\r\n-ERR EXEC without MULTI\r\n");
+}
+
 /* As a follower knows it that has not applied the change yet. */
 static void what_was_changed_elsewhere_counts(void **state)
 {
@@ -1216,6 +1225,7 @@ int main(void)
         TEST(quit_closes_behind_its_reply),
         TEST(silent_replies_are_left_out),
         TEST(a_password_keeps_others_out),
+        TEST(a_refused_exec_is_an_abort_without_multi_too),
         TEST(what_was_changed_elsewhere_counts),
         TEST(clients_share_a_question),
         TEST(only_a_client_that_goes_on_sending_is_read_no_more),
