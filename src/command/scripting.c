@@ -4,6 +4,14 @@
 #include "command/args.h"
 #include "command/table.h"
 
+/* Below this feature level the heading stands twice, and a script may store that. */
+#define LEVEL_ONE_HEADING 22
+
+static void reply_headed_help(struct exec *x, const char *const *lines)
+{
+    reply_help(x, x->level < LEVEL_ONE_HEADING ? lines : lines + 1);
+}
+
 static void script_help(struct exec *x)
 {
     static const char *const lines[] = {
@@ -20,7 +28,7 @@ static void script_help(struct exec *x)
         "    Stores a script, on all nodes, without running it.",
         NULL,
     };
-    reply_help(x, lines);
+    reply_headed_help(x, lines);
 }
 
 static void function_help(struct exec *x)
@@ -46,7 +54,7 @@ static void function_help(struct exec *x)
         "    place of those of the same name.",
         NULL,
     };
-    reply_help(x, lines);
+    reply_headed_help(x, lines);
 }
 
 static void script_debug(struct exec *x)

@@ -293,6 +293,22 @@ static void numbers_as_text_are_paid_for_from_level_5_on(void **state)
     }
 }
 
+static void help_has_one_heading_from_level_22_on(void **state)
+{
+    (void)state;
+    const char *script = "redis.call('set', 'x', 'y') local twice = 0 "
+                         "for _, name in ipairs{'script', 'function'} do "
+                         "local lines = redis.call(name, 'help') "
+                         "if lines[1].ok == lines[2].ok then twice = twice + 1 end end return twice";
+    for (uint32_t level = 21; level <= 22; level++) {
+        struct world w;
+        world_init(&w, CACHE_BYTES);
+        world_raise_level(&w, level);
+        assert_string_equal(apply_script(&w, script), level == 21 ? ":2\r\n" : ":0\r\n");
+        world_clear(&w);
+    }
+}
+
 /* Each of these costs few instructions of Lua. What they look at, and what they change, counts. */
 static void what_commands_touch_and_change_is_bounded(void **state)
 {
@@ -1015,6 +1031,7 @@ int main(void)
         cmocka_unit_test(in_the_log_a_key_was_used_just_now),
         cmocka_unit_test(hostile_scripts_end_and_leave_nothing),
         cmocka_unit_test(numbers_as_text_are_paid_for_from_level_5_on),
+        cmocka_unit_test(help_has_one_heading_from_level_22_on),
         cmocka_unit_test(wait_answers_in_a_script_from_level_7_on),
         cmocka_unit_test(recursion_has_a_bottom),
         cmocka_unit_test(a_script_over_its_budget_leaves_the_rest_of_exec),
