@@ -30,7 +30,8 @@ void session_reset(struct session *s)
     s->name = NULL;
     s->db = 0;
     s->protocol = 2;
-    s->is_silent = s->skips_next = s->no_evict = s->no_touch = s->is_replica = false;
+    /* skips_next stays: it is meant for the reply of RESET */
+    s->is_silent = s->no_evict = s->no_touch = s->is_replica = false;
     s->can_redirect = s->imports = s->awaits_debugger = false;
     s->user = 0;
     s->is_authenticated = false; /* the caller knows whether a password is asked for */

@@ -454,6 +454,10 @@ static void silent_replies_are_left_out(void **state)
     assert_string_equal(received(w), "+OK\r\n");
     send_text(w, "CLIENT REPLY OFF\r\nPING\r\nCLIENT REPLY ON\r\nPING\r\n");
     assert_string_equal(received(w), "+OK\r\n+PONG\r\n");
+    send_text(w, "CLIENT REPLY SKIP\r\nRESET\r\nPING\r\n");
+    assert_string_equal(received(w), "+PONG\r\n");
+    send_text(w, "CLIENT REPLY OFF\r\nRESET\r\nPING\r\n");
+    assert_string_equal(received(w), "+RESET\r\n+PONG\r\n");
 }
 
 static void a_password_keeps_others_out(void **state)
