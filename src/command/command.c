@@ -3,6 +3,7 @@
 #include "command/command.h"
 
 #include "base/panic.h"
+#include "command/acl_user.h"
 #include "command/block.h"
 #include "command/settings.h"
 #include "keyspace/keyspace.h"
@@ -150,7 +151,7 @@ void command_execute(struct exec *x)
     if (x->client != NULL && x->host->begins != NULL)
         x->host->begins(x->host_context, x);
     note_use(x, counts_as_use(x));
-    const bool counts = x->keyspace != NULL && x->client != NULL &&
+    const bool counts = x->keyspace != NULL && x->client != NULL && x->user != ACL_NODE_USER &&
                         command_reads(c, x->args, x->arg_count);
     if (counts)
         keyspace_count_lookups(x->keyspace, true);

@@ -318,12 +318,13 @@ static void host_changed(void *context, const struct exec *x, const struct key_c
 static void host_begins(void *context, const struct exec *x)
 {
     struct server *s = context;
+    const struct slot *slot = ((const struct conn *)x->client)->replying;
+    if (slot != NULL && slot->kind == SLOT_WATCH) /* its EXISTS is not the client's */
+        return;
     if (s->hot_keys.is_on)
         hot_keys_note(&s->hot_keys, x);
     tracking_begins(x);
-    const struct slot *slot = ((const struct conn *)x->client)->replying;
-    if (slot == NULL || slot->kind != SLOT_WATCH) /* its EXISTS is not the client's */
-        events_begins(context, x);
+    events_begins(context, x);
 }
 
 static void host_tracks(void *context, const struct exec *x, const struct bytes *key)

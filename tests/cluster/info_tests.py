@@ -71,6 +71,7 @@ def info_has_the_fields_of_redis_and_says_the_same_server_on_every_node():
         for key in ("there", "there", "gone"):
             node.call("GET", key)
         node.call("GETEX", "gone")
+        node.call("WATCH", "there", "gone")
         stats = node.info("stats")
         assert (stats["keyspace_hits"], stats["keyspace_misses"]) == ("2", "2")
 

@@ -119,6 +119,17 @@ def each_of_two_busy_scripts_in_a_row_invalidates_all_keys() -> None:
         cluster.check_logs()
 
 
+def a_watched_key_is_not_tracked() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        tracker = Tracker(cluster.nodes[0])
+        tracker.call("WATCH", "watched")
+        tracker.call("GET", "read")
+        cluster.nodes[0].call("MSET", "watched", 1, "read", 1)
+        assert tracker.told() == [[b"read"]]
+
+
 TESTS = [reads_and_writes_of_one_request_count_in_their_order, a_node_that_is_cut_off_invalidates_all_keys,
          client_caching_is_for_the_next_request_or_the_rest_of_its_transaction,
-         a_node_with_a_busy_script_invalidates_all_keys, each_of_two_busy_scripts_in_a_row_invalidates_all_keys]
+         a_node_with_a_busy_script_invalidates_all_keys, each_of_two_busy_scripts_in_a_row_invalidates_all_keys,
+         a_watched_key_is_not_tracked]
