@@ -144,7 +144,9 @@ struct redisContext *address_connect(const struct address *a, struct error *e)
                     c == NULL ? "no memory" : c->errstr);
     } else if (a->is_secure && (c = secure(c, a, connect_time, e)) == NULL) {
         return NULL;
-    } else if (redisSetTimeout(c, reply_time) == REDIS_OK && log_in(c, a, e)) {
+    } else if (redisSetTimeout(c, reply_time) != REDIS_OK) {
+        (void)!fail(e, STATUS_IO, "cannot connect to %s:%d: %s", a->host, a->port, c->errstr);
+    } else if (log_in(c, a, e)) {
         return c;
     }
     redisFree(c);

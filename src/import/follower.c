@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/panic.h"
 #include "import/address.h"
 #include "import/commands.h"
 #include "import/delivery.h"
@@ -295,7 +296,7 @@ static bool run(struct follower *f)
 
 int follower_main(void)
 {
-    struct follower *f = calloc(1, sizeof(*f));
+    struct follower *f = xcalloc(1, sizeof(*f));
     f->log = (struct delivery){.node = parent_connect(), .e = &f->e};
     f->told = f->log.node == NULL ? NULL : parent_listen(f->log.node, TOLD_COUNT);
     if (f->told == NULL)

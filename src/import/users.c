@@ -62,7 +62,9 @@ static const char *take_line(struct buf *lines, struct bytes line)
         line = bytes_from(line, 3); /* a byte order mark */
     if (line.size > 0 && memchr(line.data, 0, line.size) != NULL)
         return "a zero byte: save the file as UTF-8 text, not as UTF-16";
-    char *text = strndup(line.size > 0 ? line.data : "", line.size);
+    char *text = xcalloc(1, line.size + 1);
+    if (line.size > 0)
+        memcpy(text, line.data, line.size);
     const char *first = text + strspn(text, BLANKS);
     const bool is_comment = *first == '#' || *first == '\0';
     const bool is_user = strcspn(first, BLANKS) == 4 && strncasecmp(first, "user", 4) == 0 &&
