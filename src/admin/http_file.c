@@ -2,6 +2,7 @@
  * no data, so they are given to everybody. */
 
 #include <ctype.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,44 +46,70 @@ static const char *type_of(const char *path)
     return "application/octet-stream";
 }
 
-/* -1: there is none. */
-static int open_file(const struct http *h, const char *path, off_t *size)
+/* 0, or an errno. A copy: evbuffer_add_file() maps the file, and OpenSSL would meet SIGBUS where
+ * that has become shorter or cannot be read. */
+static int read_file(int fd, struct evbuffer *to)
 {
     struct stat info;
-    const int dir = open(h->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const int fd = dir < 0 ? -1 : openat(dir, path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
-    if (dir >= 0)
-        close(dir);
-    if (fd >= 0 && (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode) ||
-                    info.st_size > FILE_SIZE_MAX)) {
-        close(fd);
-        return -1;
+    struct evbuffer_iovec room;
+    if (fstat(fd, &info) != 0)
+        return errno;
+    if (!S_ISREG(info.st_mode) || info.st_size > FILE_SIZE_MAX)
+        return ENOENT;
+    for (size_t left = (size_t)info.st_size; left > 0; left -= room.iov_len) {
+        if (evbuffer_reserve_space(to, (ev_ssize_t)left, &room, 1) != 1)
+            return ENOMEM;
+        const ssize_t got = read(fd, room.iov_base, left);
+        if (got <= 0)
+            return got < 0 ? errno : ENODATA;
+        room.iov_len = (size_t)got;
+        evbuffer_commit_space(to, &room, 1);
     }
-    *size = fd < 0 ? 0 : info.st_size;
-    return fd;
+    return 0;
+}
+
+/* 0, or an errno. */
+static int load_file(const struct http *h, const char *path, struct evbuffer *to)
+{
+    const int dir = open(h->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0)
+        return errno;
+    const int fd = openat(dir, path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
+    const int why = fd < 0 ? errno : read_file(fd, to);
+    if (fd >= 0)
+        close(fd);
+    close(dir);
+    return why;
+}
+
+/* A link or a socket is no file here. */
+static void refuse_file(struct evhttp_request *request, const char *path, int why)
+{
+    if (why != ENOENT && why != ENOTDIR && why != ELOOP && why != ENXIO) {
+        char text[128];
+        snprintf(text, sizeof(text), "the file cannot be read: %s\n", strerror(why));
+        http_reply_text(request, 503, text);
+    } else if (strcmp(path, "index.html") == 0) {
+        http_reply_text(request, 404, "there is no dashboard where http-dir says; /healthz, "
+                                      "/readyz, /metrics and /api are there\n");
+    } else {
+        http_reply_text(request, 404, "there is no such file\n");
+    }
 }
 
 /* Built files have a hash of what is in them in their names; the page itself has not. */
 static void send_file(struct http *h, struct evhttp_request *request, const char *path,
                       const char *policy)
 {
-    off_t size;
-    const int fd = open_file(h, path, &size);
-    if (fd < 0 && strcmp(path, "index.html") == 0) {
-        http_reply_text(request, 404, "there is no dashboard where http-dir says; /healthz, "
-                                      "/readyz, /metrics and /api are there\n");
-        return;
-    }
     struct evbuffer *body = evbuffer_new();
     if (body == NULL)
         panic("evbuffer_new failed");
-    if (fd < 0 || (size > 0 && evbuffer_add_file(body, fd, 0, size) != 0)) {
+    const int why = load_file(h, path, body);
+    if (why != 0) {
         evbuffer_free(body);
-        http_reply_text(request, 404, "there is no such file\n");
+        refuse_file(request, path, why);
         return;
     }
-    if (size == 0)
-        close(fd); /* else the buffer's */
     http_add_header(request, "Content-Type", type_of(path));
     http_add_header(request, "X-Content-Type-Options", "nosniff");
     http_add_header(request, "Content-Security-Policy", policy);
