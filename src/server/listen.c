@@ -119,12 +119,13 @@ enum status listen_on(const char *addresses, int port, int backlog, struct liste
     return status;
 }
 
-/* Whether somebody answers there. */
+/* Whether a process has it: also one whose queue is full, or that takes datagrams. */
 static bool is_in_use(const struct sockaddr_un *address)
 {
-    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     const bool is_used =
-        fd >= 0 && connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0;
+        fd >= 0 && (connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 ||
+                    errno == EAGAIN || errno == EPROTOTYPE);
     if (fd >= 0)
         close(fd);
     return is_used;
