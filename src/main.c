@@ -1,5 +1,6 @@
 /* main.c -- arguments, log, wiring: nothing else. */
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 #include "admin/info.h"
 #include "base/log.h"
 #include "base/panic.h"
+#include "base/standard_streams.h"
 #include "base/thread.h"
 #include "import/follower.h"
 #include "import/mover.h"
@@ -56,16 +58,6 @@ static bool take_flag(int *argc, char **argv, const char *name)
     return false;
 }
 
-/* A file that got the number of a closed standard stream would be written to as that. */
-static void fill_standard_streams(void)
-{
-    int fd;
-    while ((fd = open("/dev/null", O_RDWR)) >= 0 && fd <= STDERR_FILENO)
-        continue;
-    if (fd >= 0)
-        close(fd);
-}
-
 /* daemonize: goes on in a process of its own. The one that was started ends when the node serves,
  * with 0, or when it could not start. Returns what the node says so to; -1 and *result: this is
  * the one that ends, with that. */
@@ -74,9 +66,11 @@ static int detach(int *result)
     int ready[2];
     char byte;
     *result = 1;
-    if (pipe(ready) != 0)
+    const pid_t child = pipe(ready) == 0 ? fork() : -1;
+    if (child < 0) {
+        fprintf(stderr, "avow-server: daemonize: %s\n", strerror(errno));
         return -1;
-    const pid_t child = fork();
+    }
     if (child == 0 && setsid() >= 0) {
         close(ready[0]);
         return ready[1];
@@ -129,7 +123,7 @@ static const char abort_text[] =
 
 static int run(struct server *s)
 {
-    fill_standard_streams();
+    standard_streams_fill();
     panic_explain_aborts(abort_text);
     panic_explain_faults();
     int result = 0, ready = -1;

@@ -4,7 +4,7 @@ libbase_a_SOURCES = \
 	%D%/panic.h %D%/panic.c %D%/prefetch.h %D%/log.h %D%/log.c %D%/clock.h %D%/clock.c %D%/thread.h %D%/thread.c %D%/crc32c.h %D%/crc32c.c \
 	%D%/crc64.h %D%/crc64.c %D%/lzf.h %D%/lzf.c %D%/cgroup.h %D%/cgroup.c %D%/hostname.h %D%/hostname.c \
 	%D%/siphash.h %D%/siphash.c %D%/xxh3.h %D%/xxh3.c %D%/prng.h %D%/prng.c %D%/queue.h %D%/heap.h %D%/heap.c \
-	%D%/prefix_index.h %D%/prefix_index.c %D%/stack.h %D%/stack.c \
+	%D%/prefix_index.h %D%/prefix_index.c %D%/stack.h %D%/stack.c %D%/standard_streams.h %D%/standard_streams.c \
 	%D%/dict.h %D%/dict.c %D%/mailbox.h %D%/mailbox.c %D%/encode.h %D%/real.h %D%/real.c %D%/sha1.h %D%/sha1.c \
 	%D%/sha256.h %D%/sha256.c %D%/base64.h %D%/base64.c %D%/histogram.h %D%/histogram.c
 

@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/standard_streams.h"
 #include "base/thread.h"
 #include "check/check.h"
 #include "kv/disk.h"
@@ -234,6 +235,7 @@ static enum status become_owner(const char **dir, struct error *e)
 int main(int argc, char **argv)
 {
     static const char *const commands[] = {"info", "log", "verify", "recover", "skip"};
+    standard_streams_fill();
     if (argc == 2 && strcmp(argv[1], "--help") == 0) {
         fputs(help, stdout);
         return 0;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/standard_streams.h"
 #include "import/source.h"
 #include "import/tunnel.h"
 #include "import/users.h"
@@ -218,6 +219,7 @@ int main(int argc, char **argv)
         puts("avow-import " PACKAGE_VERSION);
         return 0;
     }
+    standard_streams_fill();
     signal(SIGPIPE, SIG_IGN); /* hiredis writes without MSG_NOSIGNAL */
     const int mistake = parse(argc, argv, &a);
     struct users acl = {.path = a.users};
