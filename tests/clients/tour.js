@@ -5,7 +5,6 @@ const path = require('path');
 const PART_SECONDS = 30;
 const parts = [];
 
-// A part of the tour; where the server says that a command is not supported yet, it is skipped.
 function part(name, run) { parts.push({name, run}); }
 
 function withinTime(promise, name) {
@@ -16,11 +15,6 @@ function withinTime(promise, name) {
   return Promise.race([promise, late]).finally(() => clearTimeout(timer));
 }
 
-function isNotThereYet(error) {
-  return [error, ...(error.errors || []), ...(error.previousErrors || [])]
-    .some((e) => /not supported yet by AvowDB/.test(String(e && e.message)));
-}
-
 async function take(context) {
   let failed = 0;
   for (const {name, run} of parts) {
@@ -28,12 +22,8 @@ async function take(context) {
       await withinTime(run(context), name);
       console.log(`ok ${name}`);
     } catch (error) {
-      if (isNotThereYet(error)) {
-        console.log(`skip ${name}: ${error.message}`);
-      } else {
-        failed++;
-        console.log(`FAIL ${name}: ${error.stack}`);
-      }
+      failed++;
+      console.log(`FAIL ${name}: ${error.stack}`);
     }
   }
   return failed;

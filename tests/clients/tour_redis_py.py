@@ -201,12 +201,9 @@ def main():
         try:
             part(*clients)
             print("ok", name)
-        except Exception as e:
-            if "not supported yet by AvowDB" in str(e):
-                print("skip %s: %s" % (name, e))
-            else:
-                failed += 1
-                print("FAIL %s: %s" % (name, traceback.format_exc()))
+        except Exception:
+            failed += 1
+            print("FAIL %s: %s" % (name, traceback.format_exc()))
     return 1 if failed else 0
 
 
