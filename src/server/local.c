@@ -164,6 +164,8 @@ void local_execute(struct server *s, struct conn *c, struct exec *x)
     const struct command_info *info = commands_info_of(s->commands, x->command);
     if (info->local != NULL)
         info->local->run(s, c, x);
+    else if (info->op == OP_UNWATCH) /* in EXEC, which has ended all watches */
+        reply_ok(x);
     else if (info->is_debug)
         local_debug(s, c, x);
     else if (strncmp(info->name, "cluster", 7) == 0)

@@ -225,4 +225,28 @@ def every_command_has_a_sample():
         cluster.close()
 
 
-TESTS = [every_command_has_a_sample, two_commands_in_a_pipeline_are_the_two_one_by_one]
+def a_command_that_works_alone_works_in_a_transaction():
+    apart = ("MULTI", "EXEC", "DISCARD", "WATCH", "QUIT", "RESET", "MONITOR", "CLIENT REPLY", "CONFIG SET")
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        runner, wrong = Runner(cluster.nodes[0].address), []
+
+        def is_refused(prefix, *lines):
+            for line in samples.SETUP:
+                runner.control.send(*samples.words(line, prefix))
+            for _ in samples.SETUP:
+                runner.control.receive()
+            wire = Wire(runner.address)
+            wire.send(*(samples.words(line, prefix) for line in (*lines, "RESET", "PING @end")))
+            replies = wire.until((prefix + "end").encode())
+            wire.socket.close()
+            return any(reply.startswith((b"-", b"*1\r\n-")) for reply in replies)
+
+        for i, line in enumerate(line for line in samples.SAMPLES if not line.startswith(apart)):
+            if is_refused("in%d:" % i, "MULTI", line, "EXEC") and not is_refused("alone%d:" % i, line):
+                wrong.append(line)
+        assert not wrong, wrong
+
+
+TESTS = [every_command_has_a_sample, a_command_that_works_alone_works_in_a_transaction,
+         two_commands_in_a_pipeline_are_the_two_one_by_one]

@@ -20,11 +20,11 @@ ANYWHERE = [
     "EVAL return(redis.call('get',KEYS[1])) 1 {k}", "EVAL_RO return(redis.call('get',KEYS[1])) 1 {k}",
     "EVAL return(redis.call('append',KEYS[1],1)) 1 {k}", "EVAL return(redis.call('publish','news',ARGV[1])) 0 {n}",
     "EVAL return(redis.call(ARGV[1],KEYS[1])) 1 {k} get",
-    "CLIENT SETNAME n{n}", "CLIENT GETNAME", "AUTH me secret",
+    "CLIENT SETNAME n{n}", "CLIENT GETNAME", "AUTH me secret", "UNWATCH",
 ]
 OUTSIDE_MULTI = [
     "CLIENT REPLY SKIP", "CLIENT REPLY OFF;WATCH {k};SET {k} 1;CLIENT REPLY ON", "CLIENT REPLY SKIP;HELLO 2", "CLIENT REPLY SKIP;HELLO 3",
-    "WATCH {k}", "UNWATCH", "EXEC", "GET", "MULTI;SET {k} 0;DISCARD", "CLIENT CACHING YES", "CONFIG GET maxmemory", "SCRIPT FLUSH",
+    "WATCH {k}", "EXEC", "GET", "MULTI;SET {k} 0;DISCARD", "CLIENT CACHING YES", "CONFIG GET maxmemory", "SCRIPT FLUSH",
     "ACL SETUSER me -incr", "ACL SETUSER me +incr", "MULTI;ACL SETUSER me +incr;EXEC",
     "ACL SETUSER me -spublish", "ACL SETUSER me +spublish", "BLPOP none 0.001",
     "SCRIPT FLUSH;EVAL_RO return 0;SCRIPT EXISTS " + hashlib.sha1(b"return").hexdigest(),
