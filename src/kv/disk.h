@@ -29,8 +29,8 @@ void disk_trim_slashes(char *path); /* "dir/" becomes "dir"; "/" stays */
 /* Makes the directory durably; fine when it is there. Its parent must be. */
 enum status disk_make_dir(struct disk *d, const char *path, struct error *e);
 
-/* The names in a directory, sorted, each followed by a NUL; without ".", "..", and "lost+found",
- * which file systems have at their root. NOT_FOUND. */
+/* The names in a directory, sorted, each followed by a NUL; without ".", "..", and what systems
+ * put there unasked: "lost+found", ".snapshot", ".zfs", ".DS_Store". NOT_FOUND. */
 enum status disk_list(struct disk *d, const char *path, struct buf *names, struct error *e);
 /* Steps through such names, from *name = NULL on; false behind the last. */
 bool disk_next_name(const struct buf *names, const char **name);
@@ -47,7 +47,7 @@ enum status disk_remove_in(struct disk *d, const char *dir, const char *name, st
  * must not be there. NOT_FOUND. */
 enum status disk_rename(struct disk *d, const char *from, const char *to, struct error *e);
 
-/* Bytes of a file. NOT_FOUND. */
+/* Bytes of a file. NOT_FOUND, also where the path leads through a plain file. */
 enum status disk_size(struct disk *d, const char *path, uint64_t *size, struct error *e);
 /* Whether dir has something of this name. A look that fails is an error, not a no. */
 enum status disk_exists(struct disk *d, const char *dir, const char *name, bool *exists,

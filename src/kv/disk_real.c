@@ -66,6 +66,15 @@ static enum status real_make_dir(struct disk *d, const char *path, struct error 
     return sync_parent(path, e);
 }
 
+static bool is_of_the_system(const char *name)
+{
+    static const char *const names[] = {".", "..", "lost+found", ".snapshot", ".zfs", ".DS_Store"};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        if (strcmp(name, names[i]) == 0)
+            return true;
+    return false;
+}
+
 static enum status real_list(struct disk *d, const char *path, disk_visitor *visit, void *context,
                              struct error *e)
 {
@@ -82,10 +91,8 @@ static enum status real_list(struct disk *d, const char *path, disk_visitor *vis
                 status = system_failed(e, "list", path);
             break;
         }
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-            strcmp(entry->d_name, "lost+found") == 0)
-            continue;
-        visit(context, entry->d_name);
+        if (!is_of_the_system(entry->d_name))
+            visit(context, entry->d_name);
     }
     closedir(dir);
     return status;
@@ -124,7 +131,9 @@ static enum status real_size(struct disk *d, const char *path, uint64_t *size, s
     (void)d;
     struct stat info;
     if (stat(path, &info) != 0)
-        return system_failed(e, "stat", path);
+        return errno == ENOTDIR
+                   ? fail(e, STATUS_NOT_FOUND, "stat %.200s: %s", path, strerror(ENOTDIR))
+                   : system_failed(e, "stat", path);
     *size = (uint64_t)info.st_size;
     return STATUS_OK;
 }

@@ -497,6 +497,40 @@ static void files_that_others_left_stop_no_restore(void **state)
     place_close(&s.place);
 }
 
+static void a_file_with_the_name_of_a_backup_stops_no_series(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    struct scene s;
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    MUST(disk_write(s.place.disk, path_of(&s, "series/000002"), 0, BYTES("packed"), error));
+    assert_int_not_equal(restore(&s, "a", ""), 0); /* it may be the newest backup, packed */
+    says(&s, "000002 has no MANIFEST");
+    make_backup(&s);
+    assert_int_equal(verify(&s, "series"), 0);
+    assert_int_equal(restore(&s, "a", ""), 0);
+    says(&s, "series/000003");
+    place_close(&s.place);
+}
+
+static void what_systems_put_in_a_directory_leaves_it_empty(void **state)
+{
+    (void)state;
+    static const char *const dirs[] = {"series", "series/.snapshot", "a", "a/.zfs"};
+    static const uint64_t clocks_s[] = {1};
+    struct scene s;
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    MUST(disk_remove(s.place.disk, path_of(&s, "series"), error));
+    for (size_t i = 0; i < ARRAY_COUNT(dirs); i++)
+        MUST(disk_make_dir(s.place.disk, path_of(&s, dirs[i]), error));
+    MUST(disk_write(s.place.disk, path_of(&s, "series/.DS_Store"), 0, BYTES("view"), error));
+    MUST(disk_write(s.place.disk, path_of(&s, "a/.DS_Store"), 0, BYTES("view"), error));
+    make_backup(&s);
+    assert_int_equal(restore(&s, "a", ""), 0);
+    assert_int_equal(verify(&s, "a"), 0);
+    place_close(&s.place);
+}
+
 /* Root looks at directories that the node's user can change. */
 static void root_writes_through_no_link_named_lock(void **state)
 {
@@ -619,6 +653,8 @@ int main(void)
         cmocka_unit_test(a_time_has_any_zone_and_a_day_that_exists),
         cmocka_unit_test(a_copy_without_empty_directories_is_restored),
         cmocka_unit_test(files_that_others_left_stop_no_restore),
+        cmocka_unit_test(a_file_with_the_name_of_a_backup_stops_no_series),
+        cmocka_unit_test(what_systems_put_in_a_directory_leaves_it_empty),
         cmocka_unit_test(root_writes_through_no_link_named_lock),
         cmocka_unit_test(a_look_makes_no_mark),
         cmocka_unit_test(an_archive_is_verified_with_its_gaps),
