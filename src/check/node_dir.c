@@ -1,9 +1,12 @@
 /* node_dir.c -- opens what a node has left. */
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/panic.h"
 #include "check/check.h"
@@ -98,6 +101,25 @@ static enum status lacks_log(const struct node_dir *n, struct error *e)
                 n->dir);
 }
 
+/* The node could not open a LOCK of root. So one that is missing is made for the owner of part, a
+ * folder that the node has made. disk_lock() names what keeps it from being made. */
+static enum status take_lock(struct node_dir *n, const char *part, struct error *e)
+{
+    char lock[DISK_PATH_MAX], path[DISK_PATH_MAX];
+    struct stat owner;
+    const bool is_of_another = geteuid() == 0 && disk_join(lock, n->dir, "LOCK", e) == STATUS_OK &&
+                               disk_join(path, n->dir, part, e) == STATUS_OK &&
+                               stat(path, &owner) == 0 && owner.st_uid != 0;
+    const int fd = is_of_another ? open(lock, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640) : -1;
+    if (fd >= 0) {
+        if (fchown(fd, owner.st_uid, owner.st_gid) != 0)
+            fprintf(stderr, "avow-check: give %s to user %u, or the node cannot start\n", lock,
+                    (unsigned)owner.st_uid);
+        close(fd);
+    }
+    return disk_lock(n->dir, &n->lock, e);
+}
+
 enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only, struct error *e)
 {
     *n = (struct node_dir){.disk = disk_real(), .dir = dir};
@@ -114,7 +136,7 @@ enum status node_dir_open(struct node_dir *n, const char *dir, bool read_only, s
     if (status == STATUS_NOT_FOUND)
         return lacks_log(n, e);
     if (status == STATUS_OK)
-        status = disk_lock(dir, &n->lock, e);
+        status = take_lock(n, LOG_DIR, e);
     if (status == STATUS_OK)
         status = find_quarantine(n, e);
     if (status == STATUS_OK)
@@ -146,7 +168,7 @@ enum status node_dir_open_remains(struct node_dir *n, const char *dir, struct er
     if (status == STATUS_OK && !has_state)
         return fail(e, STATUS_NOT_FOUND, "%.200s has no file state/CURRENT", dir);
     if (status == STATUS_OK)
-        status = disk_lock(dir, &n->lock, e);
+        status = take_lock(n, STATE_DIR, e);
     if (status == STATUS_OK)
         status = open_state(n, e);
     if (status != STATUS_OK)

@@ -5,6 +5,7 @@
 
 #include <glob.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "keyspace/cache.h"
@@ -549,6 +550,33 @@ static void root_writes_through_no_link_named_lock(void **state)
     place_close(&s.place);
 }
 
+/* As after a copy that left LOCK out. Only root can give a file away. */
+static void a_lock_that_a_look_makes_belongs_to_the_nodes_user(void **state)
+{
+    (void)state;
+    static const uint64_t clocks_s[] = {1};
+    const uid_t user = geteuid() == 0 ? 4711 : geteuid();
+    struct scene s;
+    struct stat lock;
+    char command[3 * DISK_PATH_MAX];
+    scene_open(&s, clocks_s, ARRAY_COUNT(clocks_s));
+    assert_int_equal(restore(&s, "a", ""), 0);
+    assert_int_equal(chown(path_of(&s, "a/log"), user, (gid_t)-1), 0);
+    assert_int_equal(chown(path_of(&s, "a/state"), user, (gid_t)-1), 0);
+    assert_int_equal(unlink(path_of(&s, "a/LOCK")), 0);
+    assert_int_equal(verify(&s, "a"), 0);
+    assert_int_equal(stat(path_of(&s, "a/LOCK"), &lock), 0);
+    assert_int_equal(lock.st_uid, user);
+
+    assert_int_equal(unlink(path_of(&s, "a/LOCK")), 0);
+    snprintf(command, sizeof(command), "./avow-check salvage '%s' '%s' 2>&1", path_of(&s, "a"),
+             path_of(&s, "b"));
+    run(&s, command); /* whatever it makes of a state without members */
+    assert_int_equal(stat(path_of(&s, "a/LOCK"), &lock), 0);
+    assert_int_equal(lock.st_uid, user);
+    place_close(&s.place);
+}
+
 static void a_look_makes_no_mark(void **state)
 {
     (void)state;
@@ -656,6 +684,7 @@ int main(void)
         cmocka_unit_test(a_file_with_the_name_of_a_backup_stops_no_series),
         cmocka_unit_test(what_systems_put_in_a_directory_leaves_it_empty),
         cmocka_unit_test(root_writes_through_no_link_named_lock),
+        cmocka_unit_test(a_lock_that_a_look_makes_belongs_to_the_nodes_user),
         cmocka_unit_test(a_look_makes_no_mark),
         cmocka_unit_test(an_archive_is_verified_with_its_gaps),
         cmocka_unit_test(a_damaged_segment_is_found_though_another_node_has_it),
