@@ -59,9 +59,19 @@ static enum status look_behind(const struct restore_point *p, struct restore_sou
     return STATUS_OK;
 }
 
+static enum status term_falls(const struct restore_point *p, uint64_t from, uint64_t to,
+                              struct error *e)
+{
+    return fail(e, STATUS_CORRUPT,
+                "entry %" PRIu64 " has term %" PRIu64 ", behind one of term %" PRIu64
+                ": these are not of one log; --to-index %" PRIu64 " restores what lies before",
+                p->index + 1, to, from, p->index);
+}
+
 static enum status read_to_point(struct restore_point *p, struct restore_source *s, struct error *e)
 {
     const struct restore_options *o = s->wanted;
+    uint64_t term = s->manifest.term;
     p->clock_ms = s->manifest.clock_ms;
     restore_log_seek(&s->log, s->manifest.index + 1);
     for (p->index = s->manifest.index; o->to_index == 0 || p->index < o->to_index; p->index++) {
@@ -75,6 +85,9 @@ static enum status read_to_point(struct restore_point *p, struct restore_source 
             p->next_clock_ms = clock_ms;
             return look_behind(p, s, e);
         }
+        if (entry->entry.term < term)
+            return term_falls(p, term, entry->entry.term, e);
+        term = entry->entry.term;
         p->clock_ms = clock_ms;
     }
     return STATUS_OK;

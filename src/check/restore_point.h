@@ -14,7 +14,7 @@ struct restore_point {
     bool is_doubtful;       /* the archive's copy of the backup's last entry is older than that */
 };
 
-/* Reads all entries up to the point: it fails if one is missing or damaged. */
+/* Reads all entries up to the point: it fails if one is missing or damaged, or terms fall. */
 enum status restore_point_find(struct restore_point *p, struct restore_source *s, struct error *e);
 
 #endif

@@ -661,6 +661,25 @@ static void a_damaged_segment_is_found_though_another_node_has_it(void **state)
     place_close(&s.place);
 }
 
+static void an_archive_whose_terms_fall_is_not_sound(void **state)
+{
+    (void)state;
+    struct scene s;
+    struct segment_writer w = {0};
+    scene_open(&s, NULL, 0);
+    segment_begin(&w, CLUSTER, 11);
+    segment_add(&w, &(struct log_entry){2, RAFT_NOOP, BYTES_NONE}, 0);
+    MUST(segment_write(&w, s.place.disk, path_of(&s, "archive"), error));
+    segment_writer_clear(&w);
+    archive_noops(&s, "archive/node-2", 12, 20);
+    assert_int_not_equal(verify_with_archive(&s, "series"), 0);
+    says(&s, "WRONG: entry 12 has term 1, behind one of term 2");
+    assert_int_not_equal(restore(&s, "a", ""), 0);
+    says(&s, "--to-index 11");
+    assert_int_equal(restore(&s, "a", "--to-index 11"), 0);
+    place_close(&s.place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -688,6 +707,7 @@ int main(void)
         cmocka_unit_test(a_look_makes_no_mark),
         cmocka_unit_test(an_archive_is_verified_with_its_gaps),
         cmocka_unit_test(a_damaged_segment_is_found_though_another_node_has_it),
+        cmocka_unit_test(an_archive_whose_terms_fall_is_not_sound),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
