@@ -45,10 +45,11 @@ static bool has_heard(const struct sim_node *other, const struct sim_node *n)
     return false;
 }
 
+/* And have their states: else n may hold the only copy of what the logs have dropped. */
 static bool all_have_heard(struct sim *s, const struct sim_node *n)
 {
     for (uint32_t i = 0; i < s->options.node_count; i++)
-        if (&s->nodes[i] != n && !has_heard(&s->nodes[i], n))
+        if (&s->nodes[i] != n && (!has_heard(&s->nodes[i], n) || !sim_has_state(&s->nodes[i])))
             return false;
     return true;
 }
@@ -94,6 +95,18 @@ void sim_copies_start(struct sim *s)
         return;
     s->copies.event.happen = step;
     sim_at(s, &s->copies.event, sim_random(s, STEP_US));
+}
+
+bool sim_copies_is_healing(const struct sim *s)
+{
+    if (s->copies.node != NULL && s->copies.disk == NULL)
+        return true;
+    for (uint32_t i = 0; s->profile->copies && i < s->options.node_count; i++) {
+        const struct sim_node *n = &s->nodes[i];
+        if (!n->up || n->consensus->raft == NULL || !has_its_seat(n->consensus))
+            return true;
+    }
+    return false;
 }
 
 void sim_copies_clear(struct sim *s)

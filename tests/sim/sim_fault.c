@@ -268,7 +268,7 @@ static void fault_full_disk(struct sim *s)
     kv_mem_disk_fault(n->disk, KV_MEM_FULL, 1 + sim_random(s, 20));
 }
 
-static bool has_state(struct sim_node *n)
+bool sim_has_state(struct sim_node *n)
 {
     struct raft_status at = {.state_lost = true};
     if (n->lost_state && n->up && n->consensus->raft != NULL)
@@ -283,10 +283,11 @@ static bool has_state(struct sim_node *n)
 static void fault_lost_state(struct sim *s)
 {
     struct sim_node *n = any_node(s);
-    if (!n->up || n->shard == NULL || n->consensus->config.incoming.count < 3)
+    if (!n->up || n->shard == NULL || n->consensus->config.incoming.count < 3 ||
+        sim_copies_is_healing(s))
         return;
     for (uint32_t i = 0; i < s->options.node_count; i++)
-        if (!has_state(&s->nodes[i]))
+        if (!sim_has_state(&s->nodes[i]))
             return;
     crash(s, n);
     const struct state_store_options options = {.disk = kv_mem_disk(n->disk), .dir = "node"};

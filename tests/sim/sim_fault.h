@@ -72,6 +72,8 @@ const struct sim_profile *sim_profile_find(const char *name);
 void sim_profile_add(struct sim_profile *to, const struct sim_profile *other); /* faults of both */
 void sim_faults_start(struct sim *s);
 void sim_faults_end(struct sim *s);
+struct sim_node;
+bool sim_has_state(struct sim_node *n); /* it has lost none, or has one again */
 
 /* sim_churn.c */
 void sim_churn_start(struct sim *s);
@@ -83,10 +85,11 @@ void sim_rot_check(struct sim *s); /* in the end: what was damaged was found and
 
 /* sim_copies.c */
 void sim_copies_start(struct sim *s);
+/* A node was put back, and has yet to regain its data and its seat. */
+bool sim_copies_is_healing(const struct sim *s);
 void sim_copies_clear(struct sim *s);
 
 /* sim_levels.c */
-struct sim_node;
 void sim_levels_start(struct sim *s);
 void sim_levels_init(struct sim *s, struct sim_node *n);
 void sim_levels_change(struct sim *s, struct sim_node *n); /* of a node that is down */
