@@ -191,6 +191,20 @@ static void check_members(struct doctor *d)
     }
 }
 
+/* What other findings advise does not work in a cluster of the greatest size. */
+static void check_places(struct doctor *d)
+{
+    const struct consensus_status *status = d->status;
+    bool may_be_lost = status->quarantined || status->digest_accused != 0;
+    for (uint32_t i = 0; i < status->member_count; i++)
+        may_be_lost = may_be_lost || is_down(d, i) || status->members[i].is_outlived ||
+                      !status->members[i].is_alive;
+    if (may_be_lost && !status->removed && status->member_count == RAFT_NODES_MAX)
+        say(d, "to replace a member: first RAFT REMOVE it, then RAFT ADD the empty node",
+            "The cluster has %d members, the most: RAFT REPLACE and auto-heal lack a free place.",
+            RAFT_NODES_MAX);
+}
+
 static void check_lag(struct doctor *d)
 {
     const struct raft_status *raft = &d->status->raft;
@@ -380,9 +394,9 @@ static void check_certificates(struct doctor *d)
 uint32_t doctor_find(struct server *s, doctor_says *says, void *context)
 {
     static void (*const checks[])(struct doctor *) = {
-        check_service, check_start, check_memory, check_leader, check_members, check_disk,
-        check_lag, check_clock, check_changes, check_levels, check_archive, check_certificates,
-        check_peers_tls, check_scrub, check_settings,
+        check_service, check_start, check_memory, check_leader, check_members, check_places,
+        check_disk, check_lag, check_clock, check_changes, check_levels, check_archive,
+        check_certificates, check_peers_tls, check_scrub, check_settings,
     };
     struct doctor d = {.s = s, .status = &s->consensus, .says = says,
                        .context = context};

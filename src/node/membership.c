@@ -271,6 +271,20 @@ static void propose(struct consensus *c, struct change *change, const struct mem
     }
 }
 
+/* A joint configuration counts both the node that comes and the one that goes. */
+static void end_for_lack_of_place(struct consensus *c, struct change *change)
+{
+    if (change->op != ADMIN_REPLACE) {
+        change_end(c, change, false, "a cluster has at most %d nodes", RAFT_NODES_MAX);
+        return;
+    }
+    change_end(c, change, false,
+               "a cluster has at most %d nodes, and a replacement needs a free place: first RAFT "
+               "REMOVE %" PRIu64 ", then RAFT ADD %.100s:%u%s",
+               RAFT_NODES_MAX, change->old, change->address.host, (unsigned)change->address.port,
+               node_set_has(&c->spares, change->old) ? " LEARNER" : "");
+}
+
 static void add_learner(struct consensus *c, struct change *change)
 {
     struct members target = membership_now(c);
@@ -279,7 +293,7 @@ static void add_learner(struct consensus *c, struct change *change)
     struct raft_set all;
     config_nodes(&target.config, &all);
     if (all.count >= RAFT_NODES_MAX) {
-        change_end(c, change, false, "a cluster has at most %d nodes", RAFT_NODES_MAX);
+        end_for_lack_of_place(c, change);
         return;
     }
     node_set_add(&target.config.learners, change->node);

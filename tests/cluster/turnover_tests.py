@@ -5,6 +5,7 @@ import contextlib
 import os
 
 from avow import ONE_LEADER, Client, Cluster, Node
+from shed_tests import refusal
 from snapshot_tests import wait_for
 
 ROUNDS = int(os.environ.get("AVOW_TURNOVER", "36"))
@@ -49,4 +50,20 @@ def nodes_find_each_other_after_many_replacements() -> None:
         cluster.check_logs()
 
 
-TESTS = [nodes_find_each_other_after_many_replacements]
+def the_largest_cluster_tells_how_to_replace_a_member() -> None:
+    with Cluster(15, namespaces=False, options=[*ONE_LEADER, "--auto-heal", "yes"], steady_disk=True) as cluster:
+        cluster.form()
+        first, lost = cluster.nodes[0], cluster.nodes[2]
+        assert b"free place" not in first.call("RAFT", "DOCTOR")
+        lost.kill()
+        lost.wipe()
+        lost.start()
+        wait_for("no advice", lambda: b"first RAFT REMOVE it, then RAFT ADD" in first.call("RAFT", "DOCTOR"))
+        advice = "first RAFT REMOVE 3, then RAFT ADD " + lost.peer_address
+        wait_for("no way is told", lambda: refusal(first, "RAFT", "REPLACE", 3, lost.peer_address).endswith(advice))
+        assert first.call("RAFT", "REMOVE", 3) == b"OK"
+        assert first.call("RAFT", "ADD", lost.peer_address) == b"OK"
+        cluster.wait_writable()
+
+
+TESTS = [nodes_find_each_other_after_many_replacements, the_largest_cluster_tells_how_to_replace_a_member]
