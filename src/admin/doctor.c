@@ -180,6 +180,11 @@ static void check_members(struct doctor *d)
                 U(m->node));
         else if (m->voter && m->is_empty && (is_down(d, i) || !m->is_alive))
             say_emptied(d, m);
+        else if (is_down(d, i) && m->is_connected)
+            say(d, "see that its process runs on, and that it can reach this node: announce-host, "
+                   "announce-peer-port, bind and firewall here; its log tells what it dials",
+                "Node %llu (%s:%u, a %s) is down: %s, though it is reached.", U(m->node),
+                m->address.host, m->address.port, m->voter ? "voter" : "learner", since);
         else if (is_down(d, i))
             say(d, "start it, or look at the network; if its disk is lost: RAFT REPLACE it by an "
                    "empty node",

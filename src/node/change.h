@@ -26,6 +26,7 @@
 #define CHANGE_CONTACT_US (5 * SECOND_US)
 #define CHANGE_COMMIT_US (30 * SECOND_US)   /* for a CONFIG entry to be committed */
 #define CHANGE_CATCH_UP_US (600 * SECOND_US) /* without anything new at the learner */
+#define CHANGE_SILENT_US (60 * SECOND_US)    /* without a word of it: longer than a restart */
 #define CHANGE_FORWARDED_US (86400 * SECOND_US) /* the leader knows how long it takes */
 #define CHANGE_REPEAT_US (3 * SECOND_US) /* only the leader sees its connection to us break */
 
@@ -60,6 +61,7 @@ struct change {
     raft_index index;         /* of the CONFIG entry */
     uint64_t begun_us, deadline_us, told_us;
     raft_index reached;       /* CATCH_UP: what the learner had when it was looked at last */
+    uint64_t catch_up_us;     /* when CATCH_UP began */
     uint64_t since_us;        /* CATCH_UP: it has to speak after this; 0 = whenever it did */
     uint64_t astray_us;       /* CATCH_UP: since then its address seems wrong; 0 = it does not */
     uint64_t doubt_us;        /* since when its voters seem too few, or its leader gone; or 0 */

@@ -352,7 +352,7 @@ static void start_catch_up(struct consensus *c, struct change *change, raft_node
 {
     change->node = node;
     change->step = CHANGE_CATCH_UP;
-    change->since_us = c->now_us;
+    change->since_us = change->catch_up_us = c->now_us;
     change->deadline_us = c->now_us + (node_set_has(&c->config.learners, node)
                                        ? CHANGE_CATCH_UP_US : CHANGE_CONTACT_US);
 }
@@ -565,32 +565,59 @@ static bool end_if_astray(struct consensus *c, struct change *change)
     return true;
 }
 
-/* The learner is reached, but answers at the address that this node announces, and that is none.
- * Not refused beforehand: a hint in its setting peer may lead it here. true: the change has
- * ended. */
+/* An answer may wait for an introduction, or for the replacement of a learner that was emptied. */
+static bool answer_is_overdue(const struct consensus *c, uint64_t asked_us)
+{
+    return c->now_us - asked_us > CHANGE_CONTACT_US + 2 * election_us(c);
+}
+
+/* The learner is reached, but has never been heard: it answers on a connection of its own, to the
+ * address that this node announces. Not refused beforehand, even if that is no address: a hint in
+ * its setting peer may lead it here. true: the change has ended. */
 static bool end_if_unanswerable(struct consensus *c, struct change *change)
 {
     const struct peer *p = peer_find(c, change->node);
-    const struct bytes host = bytes_from_string(c->o.self.host);
-    if (p == NULL || p->heard_us != 0 || !p->up[CHANNEL_CONTROL] || host.size == 0 ||
-        c->now_us - MAX(p->up_us, change->begun_us) <= CHANGE_CONTACT_US ||
-        hostname_is_well_formed(host))
+    const struct peer_address *self = &c->o.self;
+    if (p == NULL || p->heard_us != 0 || !p->up[CHANNEL_CONTROL] ||
+        !answer_is_overdue(c, MAX(p->up_us, change->catch_up_us)))
         return false;
-    change_end(c, change, false,
-               "node %" PRIu64 " cannot answer: the announce-host of node %" PRIu64 " is not a "
-               "host name or IP address; correct it, restart that node, and ask again",
-               change->node, c->identity.node_id);
+    if (self->host[0] != '\0' && !hostname_is_well_formed(bytes_from_string(self->host)))
+        change_end(c, change, false,
+                   "node %" PRIu64 " cannot answer: the announce-host of node %" PRIu64 " is not a "
+                   "host name or IP address; correct it, restart that node, and ask again",
+                   change->node, c->identity.node_id);
+    else
+        change_end(c, change, false,
+                   "node %" PRIu64 " is reached, but does not answer: it must reach node %" PRIu64
+                   " at %.80s:%u; check announce-host, announce-peer-port, bind and firewall of "
+                   "node %" PRIu64 ", and ask again",
+                   change->node, c->identity.node_id,
+                   self->host[0] != '\0' ? self->host : "<source address>", (unsigned)self->port,
+                   c->identity.node_id);
     return true;
 }
 
-/* A request about a learner that was there before it: only one that answers is waited for. An empty
- * node cannot, until it is introduced or replaced. true: the change has ended. */
+/* Of a request about a learner that was there before it: only one that answers is waited for. An
+ * empty node cannot, until it is introduced or replaced. */
+static bool is_silent_from_the_start(const struct consensus *c, const struct change *change)
+{
+    return change->since_us != 0 && !has_spoken_since(c, change->node, change->since_us) &&
+           answer_is_overdue(c, change->since_us) &&
+           !(change_dials(change->op) && member_is_empty(c, change->node));
+}
+
+static bool has_fallen_silent(struct consensus *c, const struct change *change)
+{
+    const struct peer *p = peer_find(c, change->node);
+    return p != NULL && c->now_us - MAX(p->heard_us, change->catch_up_us) >
+                            CHANGE_SILENT_US + 2 * election_us(c);
+}
+
+/* true: the change has ended. */
 static bool end_if_silent(struct consensus *c, struct change *change)
 {
-    if (change->since_us == 0 || change->astray_us != 0 ||
-        has_spoken_since(c, change->node, change->since_us) ||
-        c->now_us - change->since_us <= CHANGE_CONTACT_US + 2 * election_us(c) ||
-        (change_dials(change->op) && member_is_empty(c, change->node)))
+    if (change->astray_us != 0 ||
+        (!is_silent_from_the_start(c, change) && !has_fallen_silent(c, change)))
         return false;
     change_end(c, change, false,
                "node %" PRIu64 " is a learner, but does not answer: start it and ask again, or "
@@ -673,6 +700,7 @@ void membership_go_on(struct consensus *c, struct change *change)
             return;
         change->step = CHANGE_CATCH_UP;
         change->deadline_us = c->now_us + CHANGE_CATCH_UP_US;
+        change->catch_up_us = c->now_us;
         change->told_us = 0;
         change->since_us = 0; /* it was of the emptied learner in whose place this one is */
         return;

@@ -118,6 +118,21 @@ def an_announce_host_that_is_no_host_is_named() -> None:
         assert first.call("RAFT", "ADD", second.peer_address) == b"OK"
 
 
+def an_announce_host_that_the_new_node_cannot_reach_is_named() -> None:
+    with Cluster(2, namespaces=False) as cluster:
+        first, second = cluster.nodes
+        first.start("--announce-host", "127.0.0.2")
+        second.start()
+        cluster.wait_writable(nodes=[first])
+        told = refusal(first, "RAFT", "ADD", second.peer_address)
+        assert "must reach node 1 at 127.0.0.2:%d; check announce-host" % (first.port + 10000) in told, told
+        assert b"it can reach this node: announce-host" in first.call("RAFT", "DOCTOR")
+        first.kill()
+        first.start()
+        cluster.add(second)
+        cluster.wait_writable()
+
+
 def nodes_meet_on_any_address_of_bind() -> None:
     with Cluster(3, namespaces=False) as cluster:
         for node, addresses in zip(cluster.nodes, ("127.0.0.2 127.0.0.1", "-::1 127.0.0.1", "-127.0.0.1 127.0.0.3")):
@@ -350,7 +365,7 @@ def the_doctor_of_a_lone_or_removed_node_makes_nothing_up() -> None:
 
 
 TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_address_of_bind, each_node_may_have_any_ports,
-         an_announce_host_that_is_no_host_is_named,
+         an_announce_host_that_is_no_host_is_named, an_announce_host_that_the_new_node_cannot_reach_is_named,
          sentinel_names_a_node_that_announces_no_host, a_node_that_is_cut_off_or_removed_draws_no_clients,
          a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next, the_sentinel_port_asks_for_the_password_by_default,
          an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password,

@@ -175,7 +175,7 @@ static void a_wiped_learner_comes_back_as_somebody_new_or_not_at_all(void **stat
     const struct admin add = {.op = ADMIN_ADD, .host = "net", .port = 7002};
     char text[ADMIN_TEXT_MAX];
     assert_false(net_admin(n, 0, &add, text)); /* introduced, but never heard of again */
-    assert_non_null(strstr(text, "does not catch up"));
+    assert_non_null(strstr(text, "node 3 is reached, but does not answer"));
     assert_int_equal(net_view(n, 2).node, 3);
     for (int to = 0; to < 2; to++)
         net_cut(n, 2, to, false);

@@ -87,8 +87,7 @@ static void a_learner_that_gets_a_copy_is_waited_for(void **state)
     struct net *n = net_new(33);
     net_form(n, 3);
     net_start(n, 3, false);
-    for (int to = 0; to < 3; to++)
-        net_cut(n, 3, to, true);
+    net_lag(n, 3, true);
     struct admin *add = xcalloc(1, sizeof(*add));
     *add = (struct admin){.op = ADMIN_ADD, AT(3)};
     const struct consensus_mail mail = {.kind = MAIL_ADMIN, .admin = add};
@@ -238,7 +237,7 @@ static void a_follower_learns_that_its_leader_was_removed_as_it_asked(void **sta
 static struct admin *begin_to_add(struct net *n)
 {
     net_start(n, 3, false);
-    net_cut(n, 3, 0, true);
+    net_lag(n, 3, true);
     struct admin *add = xcalloc(1, sizeof(*add));
     *add = (struct admin){.op = ADMIN_ADD, AT(3)};
     const struct consensus_mail mail = {.kind = MAIL_ADMIN, .admin = add};
@@ -262,6 +261,47 @@ static void a_new_node_that_has_died_keeps_no_other_out(void **state)
     assert_non_null(strstr(add->text, "node 4 is a learner, but is not reached"));
     net_free(n);
     free(add);
+}
+
+static void a_new_node_that_has_died_is_waited_for_a_minute(void **state)
+{
+    (void)state;
+    struct net *n = net_new(75);
+    net_form(n, 3);
+    struct admin *add = begin_to_add(n);
+    net_crash(n, 3, KV_MEM_KILL);
+    net_run(n, 55 * SECOND);
+    assert_string_equal(add->text, "");
+    net_run(n, 10 * SECOND);
+    assert_non_null(strstr(add->text, "node 4 is a learner, but does not answer"));
+    net_free(n);
+    free(add);
+}
+
+/* As when the leader announces an address that only its own machine knows. */
+static void a_new_node_that_cannot_reach_the_leader_is_told_of_at_once(void **state)
+{
+    (void)state;
+    const struct admin requests[] = {{.op = ADMIN_ADD, AT(3)},
+                                     {.op = ADMIN_ADD_LEARNER, AT(3)},
+                                     {.op = ADMIN_REPLACE, .node = 3, AT(3)}};
+    for (size_t kind = 0; kind < ARRAY_COUNT(requests); kind++) {
+        struct net *n = net_new(76);
+        char text[ADMIN_TEXT_MAX];
+        net_form(n, 3);
+        net_start(n, 3, false);
+        net_cut(n, 3, 0, true);
+        for (int slot = 0; slot < 2; slot++) { /* the first time, and again */
+            const uint64_t before_us = net_now_us(n);
+            assert_false(net_admin(n, slot, &requests[kind], text));
+            assert_non_null(strstr(text, "must reach node 1 at net:7000; check announce-host"));
+            assert_in_range(net_now_us(n) - before_us, 5 * SECOND, 10 * SECOND);
+        }
+        net_cut(n, 3, 0, false);
+        must(n, 0, &requests[kind]);
+        assert_int_equal(net_view(n, 3).node, 4);
+        net_free(n);
+    }
 }
 
 static void a_spare_that_is_dead_is_not_waited_for(void **state)
@@ -1086,6 +1126,8 @@ int main(void)
         cmocka_unit_test(the_leader_replaces_itself),
         cmocka_unit_test(a_follower_learns_that_its_leader_was_removed_as_it_asked),
         cmocka_unit_test(a_new_node_that_has_died_keeps_no_other_out),
+        cmocka_unit_test(a_new_node_that_has_died_is_waited_for_a_minute),
+        cmocka_unit_test(a_new_node_that_cannot_reach_the_leader_is_told_of_at_once),
         cmocka_unit_test(a_spare_that_is_dead_is_not_waited_for),
         cmocka_unit_test(a_request_that_is_repeated_waits_for_the_first),
         cmocka_unit_test(a_node_that_cannot_heal_is_tried_seldom_and_lets_others_heal),
