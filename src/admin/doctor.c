@@ -162,17 +162,53 @@ static void say_emptied(struct doctor *d, const struct member *m)
         U(m->node), m->address.host, m->address.port);
 }
 
+/* Another voter at the address of m, which answers; 0 = none. */
+static uint64_t voter_in_place_of(const struct doctor *d, const struct member *m)
+{
+    for (uint32_t i = 0; i < d->status->member_count; i++) {
+        const struct member *other = &d->status->members[i];
+        if (other != m && other->voter && !is_down(d, i) &&
+            address_equal(&other->address, &m->address))
+            return other->node;
+    }
+    return 0;
+}
+
+static void say_down(struct doctor *d, uint32_t i)
+{
+    const struct member *m = &d->status->members[i];
+    const uint64_t silent_ms = d->status->last_contact_ms[i], heir = voter_in_place_of(d, m);
+    char since[48] = "never heard by this node", cause[PEER_FAILURE_MAX + 32] = "", removal[96];
+    const char *what_to_do = "start it, or look at the network; if its disk is lost: RAFT REPLACE "
+                             "it by an empty node";
+    if (silent_ms != UINT64_MAX)
+        snprintf(since, sizeof(since), "last heard %llu.%llu s ago", U(silent_ms / 1000),
+                 U(silent_ms % 1000 / 100));
+    if (heir != 0) {
+        snprintf(cause, sizeof(cause), " Node %llu is at its address.", U(heir));
+        snprintf(removal, sizeof(removal),
+                 "if that was added in its place: RAFT REMOVE %llu; else start it", U(m->node));
+        what_to_do = removal;
+    } else if (m->is_connected) {
+        snprintf(cause, sizeof(cause), " It is connected, but does not answer.");
+        what_to_do = "look at its process and the network, and see that it can reach this node: "
+                     "announce-host, announce-peer-port, bind and firewall here";
+    } else if (m->failure[0] != '\0') {
+        snprintf(cause, sizeof(cause), " The last attempt to connect: %s.", m->failure);
+        if (strncmp(m->failure, "ERR ", 4) == 0)
+            what_to_do = "a node runs there, but refuses this one: correct the settings or the "
+                         "directory of the one that is wrong, and restart it";
+    }
+    say(d, what_to_do, "Node %llu (%s:%u, a %s) is down: %s.%s", U(m->node), m->address.host,
+        m->address.port, m->voter ? "voter" : "learner", since, cause);
+}
+
 static void check_members(struct doctor *d)
 {
     if (d->status->removed) /* it hears of them no more */
         return;
     for (uint32_t i = 0; i < d->status->member_count; i++) {
         const struct member *m = &d->status->members[i];
-        const uint64_t silent_ms = d->status->last_contact_ms[i];
-        char since[48] = "never heard by this node";
-        if (silent_ms != UINT64_MAX)
-            snprintf(since, sizeof(since), "last heard %llu.%llu s ago", U(silent_ms / 1000),
-                     U(silent_ms % 1000 / 100));
         if (m->is_outlived)
             say(d, "look at RAFT DOCTOR there; unless auto-heal is on: RAFT REPLACE it by an empty "
                    "node",
@@ -180,16 +216,8 @@ static void check_members(struct doctor *d)
                 U(m->node));
         else if (m->voter && m->is_empty && (is_down(d, i) || !m->is_alive))
             say_emptied(d, m);
-        else if (is_down(d, i) && m->is_connected)
-            say(d, "see that its process runs on, and that it can reach this node: announce-host, "
-                   "announce-peer-port, bind and firewall here; its log tells what it dials",
-                "Node %llu (%s:%u, a %s) is down: %s, though it is reached.", U(m->node),
-                m->address.host, m->address.port, m->voter ? "voter" : "learner", since);
         else if (is_down(d, i))
-            say(d, "start it, or look at the network; if its disk is lost: RAFT REPLACE it by an "
-                   "empty node",
-                "Node %llu (%s:%u, a %s) is down: %s.", U(m->node), m->address.host,
-                m->address.port, m->voter ? "voter" : "learner", since);
+            say_down(d, i);
         else if (m->learner && !m->spare && is_leader(d))
             say(d, "wait until it has caught up; it votes then",
                 "Node %llu is a learner and does not vote yet.", U(m->node));

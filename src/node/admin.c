@@ -392,6 +392,16 @@ static void leadership_is_gone(struct consensus *c, struct change *change)
                    "again if it was not done");
 }
 
+static void end_without_contact(struct consensus *c, struct change *change)
+{
+    const char *failure = peer_failure(c, change->node);
+    change_end(c, change, false,
+               "cannot reach an empty node with this cluster's secret at %.100s:%u from node "
+               "%" PRIu64 ": %s",
+               change->address.host, (unsigned)change->address.port, c->identity.node_id,
+               failure[0] != '\0' ? failure : "no answer");
+}
+
 static void time_is_over(struct consensus *c, struct change *change)
 {
     const struct change *before = membership_addition(c);
@@ -404,9 +414,7 @@ static void time_is_over(struct consensus *c, struct change *change)
     }
     switch (change->step) {
     case CHANGE_CONTACT:
-        change_end(c, change, false, "cannot reach an empty node with this cluster's secret at "
-                   "%.120s:%u; what is wrong stands in the log of node %" PRIu64,
-                   change->address.host, (unsigned)change->address.port, c->identity.node_id);
+        end_without_contact(c, change);
         return;
     case CHANGE_TRANSFER:
         change_end(c, change, false, "node %" PRIu64 " did not take over in time", change->node);

@@ -141,6 +141,7 @@ struct member {
     uint64_t late_ms;      /* for so long it has been late in apply (pace.h); a leader knows it */
     struct peer_build build; /* level 0 = not known; of this node itself: without a version */
     struct peer_address address;
+    char failure[PEER_FAILURE_MAX]; /* why it is not connected; "": it is, or that is not known */
 };
 
 /* --- for INFO, RAFT STATUS, metrics: a copy --------------------------------------------------- */

@@ -197,6 +197,7 @@ void peers_connect(struct consensus *c);      /* tells the transport whom to kno
 bool is_newcomer(const struct consensus *c);  /* the log has not come to the entry that adds it */
 struct peer *peer_find(struct consensus *c, raft_node node); /* or NULL */
 struct peer *peer_need(struct consensus *c, raft_node node); /* NULL: no room */
+const char *peer_failure(const struct consensus *c, raft_node node); /* see transport_port */
 struct fetch *fetch_start(struct consensus *c, raft_node peer, const struct log_range *range);
 void fetch_free(struct fetch *f);
 

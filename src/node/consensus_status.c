@@ -2,6 +2,8 @@
 
 #include "node/consensus_internal.h"
 
+#include <stdio.h>
+
 #define SILENT_US (5 * SECOND_US) /* each node says something to each every 2 s (pubsub_relay.c), */
 #define PROBING_LEVEL 21          /* if its build knows this feature level */
 
@@ -50,6 +52,8 @@ static void fill_members(struct consensus *c, struct consensus_status *status)
         const struct peer *p = peer_find(c, node);
         m->is_connected = node == c->identity.node_id || (p != NULL && p->up[CHANNEL_CONTROL]);
         m->is_alive = node == c->identity.node_id || is_alive(c, p);
+        if (!m->is_connected)
+            snprintf(m->failure, sizeof(m->failure), "%s", peer_failure(c, node));
         m->is_outlived = lives_refuses(c, node);
         m->is_empty = member_is_empty(c, node);
         if (node == c->identity.node_id) {

@@ -369,7 +369,12 @@ static void start_contact(struct consensus *c, struct change *change)
 /* A voter is at the address of a new node: if it is still there, all is as it was asked for. */
 static void at_a_voters_place(struct consensus *c, struct change *change, raft_node known)
 {
-    if (change->op != ADMIN_ADD) {
+    if (change->op != ADMIN_ADD && !member_is_alive(c, known)) {
+        change_end(c, change, false,
+                   "node %" PRIu64 " is known there and votes already; if its directory was "
+                   "emptied: RAFT REPLACE %" PRIu64 " %.100s:%u",
+                   known, known, change->address.host, (unsigned)change->address.port);
+    } else if (change->op != ADMIN_ADD) {
         change_end(c, change, false, "node %" PRIu64 " is there and votes already", known);
     } else if (known == c->identity.node_id) {
         change->node = known;

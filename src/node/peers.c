@@ -50,6 +50,12 @@ struct peer *peer_need(struct consensus *c, raft_node node)
     return p;
 }
 
+const char *peer_failure(const struct consensus *c, raft_node node)
+{
+    const struct transport_port *t = &c->o.transport;
+    return t->failure == NULL ? "" : t->failure(t->context, node);
+}
+
 static void drop_waiting(struct peer *p)
 {
     struct queue_node *node;

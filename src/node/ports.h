@@ -36,6 +36,8 @@ struct peer_build {
     bool speaks_tls; /* with other nodes */
 };
 
+#define PEER_FAILURE_MAX 112
+
 struct transport_port {
     void *context;
     /* One frame, made of the parts in a row; copied. Lost when there is no connection or its buffer
@@ -49,6 +51,9 @@ struct transport_port {
     void (*place)(void *context, const struct peer_address *address);
     /* Bytes of frames that the connection has not taken yet. NULL: it takes all at once. */
     size_t (*unsent)(void *context, uint64_t to, enum peer_channel channel);
+    /* Why the control connection to the node's address was not made when it was tried last, in
+     * printable ASCII; "" if it is up, or no attempt has ended. May be NULL. */
+    const char *(*failure)(void *context, uint64_t to);
 };
 
 /* --- log writer ------------------------------------------------------------------------------- */

@@ -322,6 +322,8 @@ static bool was_refused(struct peer_conn *c, const struct peer_reply *r)
     if (hello_is_too_new(why) && c->hello.version != HELLO_VERSION_FIRST &&
         level <= FEATURE_LEVEL_FIRST)
         link_meets_older(c);
+    else if (bytes_has_prefix(bytes_from_string(why), BYTES("ERR unknown command")))
+        peer_conn_end(c, true, "this is a port for clients; peer-port is 10000 higher by default");
     else
         peer_conn_end(c, true, why);
     return true;
@@ -387,6 +389,7 @@ static void take_welcome(struct peer_conn *c, const struct peer_reply *r)
     p->stats.connects++;
     l->backoff_ms = 0;
     memset(l->logged, 0, sizeof(l->logged));
+    l->failure[0] = '\0';
     log_info("peer", "connected", "node=%" PRIu64 " channel=%s tls=%s", l->to,
              l->channel == CHANNEL_CONTROL ? "control" : "data",
              c->stream.tls != NULL ? "yes" : "no");

@@ -74,6 +74,7 @@ struct link {
     bool meets_older;  /* who is there knows the first version of the handshake only */
     uint32_t backoff_ms;
     uint32_t logged[PLACES_MAX]; /* by place, the checksum of why it failed last; 0: it has not */
+    char failure[PEER_FAILURE_MAX]; /* why, at address; "": it has not, since it was up */
 };
 
 struct incarnation {

@@ -172,6 +172,15 @@ static void on_retry(evutil_socket_t fd, short what, void *context)
     link_dial(context);
 }
 
+/* The words may be those of any program, and go into replies. */
+static void note_failure(struct link *l, const char *why)
+{
+    size_t size = 0;
+    for (; why[size] != '\0' && size < sizeof(l->failure) - 1; size++)
+        l->failure[size] = why[size] >= ' ' && why[size] <= '~' ? why[size] : '?';
+    l->failure[size] = '\0';
+}
+
 /* A broken connection is dialed anew at once: whether that is refused tells a dead process from a
  * bad network, and Raft wants to know. */
 void link_lost(struct link *l, bool was_up, bool refused, const char *why)
@@ -186,6 +195,8 @@ void link_lost(struct link *l, bool was_up, bool refused, const char *why)
                  "node=%" PRIu64 " address=%s:%u why=\"%s\"", l->to, l->dialed.host,
                  (unsigned)l->dialed.port, why);
     }
+    if (!was_up && place == 0)
+        note_failure(l, why);
     p->stats.refusals += refused;
     l->has_just_broken = was_up;
     if (was_up && address_equal(&l->dialed, &l->address))
@@ -314,6 +325,12 @@ static size_t port_unsent(void *context, uint64_t to, enum peer_channel channel)
     return l == NULL || l->conn == NULL || l->conn->state != CONN_UP ? 0 : l->conn->out.size;
 }
 
+static const char *port_failure(void *context, uint64_t to)
+{
+    const struct link *l = link_find(context, to, CHANNEL_CONTROL);
+    return l == NULL ? "" : l->failure;
+}
+
 static void port_peer(void *context, uint64_t node, const struct peer_address *address)
 {
     struct peers *p = context;
@@ -346,5 +363,5 @@ static void port_place(void *context, const struct peer_address *address)
 
 struct transport_port peers_transport(struct peers *p)
 {
-    return (struct transport_port){p, port_send, port_peer, port_place, port_unsent};
+    return (struct transport_port){p, port_send, port_peer, port_place, port_unsent, port_failure};
 }

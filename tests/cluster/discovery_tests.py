@@ -133,6 +133,31 @@ def an_announce_host_that_the_new_node_cannot_reach_is_named() -> None:
         cluster.wait_writable()
 
 
+def the_doctor_tells_why_a_member_is_not_reached() -> None:
+    with Cluster(3, namespaces=False, options=ONE_LEADER) as cluster:
+        cluster.form()
+        first, _, third = cluster.nodes
+
+        def wait_for_advice(text: str) -> None:
+            wait_for("the doctor does not say: " + text, lambda: text.encode() in first.call("RAFT", "DOCTOR"))
+
+        third.kill()
+        wait_for_advice("The last attempt to connect: Connection refused.")
+        third.start("--cluster-secret", "another secret")
+        wait_for_advice("the same cluster-secret.\n   -> a node runs there, but refuses this one")
+        third.kill()
+        peer_port = str(third.port + 10000)
+        third.start("--port", peer_port, "--peer-port", str(third.port), "--announce-peer-port", peer_port)
+        wait_for_advice("this is a port for clients")
+        third.kill()
+        third.wipe()
+        third.start()
+        wait_for_advice("an empty node answers in its place")
+        assert refusal(first, "RAFT", "REPLACE", 2, third.peer_address).endswith("RAFT REPLACE 3 " + third.peer_address)
+        assert first.call("RAFT", "ADD", "localhost:%d" % (third.port + 10000)) == b"OK"  # by another name
+        wait_for_advice("Node 4 is at its address.\n   -> if that was added in its place: RAFT REMOVE 3")
+
+
 def nodes_meet_on_any_address_of_bind() -> None:
     with Cluster(3, namespaces=False) as cluster:
         for node, addresses in zip(cluster.nodes, ("127.0.0.2 127.0.0.1", "-::1 127.0.0.1", "-127.0.0.1 127.0.0.3")):
@@ -366,6 +391,7 @@ def the_doctor_of_a_lone_or_removed_node_makes_nothing_up() -> None:
 
 TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_address_of_bind, each_node_may_have_any_ports,
          an_announce_host_that_is_no_host_is_named, an_announce_host_that_the_new_node_cannot_reach_is_named,
+         the_doctor_tells_why_a_member_is_not_reached,
          sentinel_names_a_node_that_announces_no_host, a_node_that_is_cut_off_or_removed_draws_no_clients,
          a_node_that_starts_or_is_empty_lets_sentinel_clients_ask_the_next, the_sentinel_port_asks_for_the_password_by_default,
          an_open_sentinel_names_the_leader_and_its_changes_without_the_password, an_open_sentinel_has_nothing_else_whatever_the_password,

@@ -228,7 +228,7 @@ def a_wrong_secret_is_refused_and_said():
             cluster.nodes[0].call("RAFT", "ADD", cluster.nodes[1].peer_address, timeout=60)
             raise AssertionError("a node with another secret was added")
         except ReplyError as e:
-            assert "secret" in str(e).lower(), e
+            assert "from node 1: ERR wrong secret" in str(e), e
         assert cluster.nodes[0].call("SET", "formed", "1") == b"OK"
         assert "secret" in cluster.nodes[1].log_tail(100), cluster.nodes[1].log_tail()
     finally:
