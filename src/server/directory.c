@@ -260,6 +260,16 @@ size_t directory_block_cache_bytes(const struct directory *d)
     return MAX((size_t)d->config->cache_size / BLOCK_CACHE_SHARE, BLOCK_CACHE_MIN);
 }
 
+/* RocksDB tells its errors as text only. */
+static void advise_on_rights(const char *dir, const struct error *e)
+{
+    if (strstr(e->text, strerror(EACCES)) != NULL)
+        log_warn("server",
+                 "the directory and all in it must be open to this user: after a restore or a "
+                 "start as root, chown -R it",
+                 "dir=%s user=%u", dir, (unsigned)geteuid());
+}
+
 enum status directory_open(struct directory *d, const struct node_options *options,
                            struct log_recovered *recovered, struct error *e)
 {
@@ -276,8 +286,10 @@ enum status directory_open(struct directory *d, const struct node_options *optio
         status = wipe(d, e);
     if (status == STATUS_OK)
         status = open_stores(d, options, recovered, e);
-    if (status != STATUS_OK)
+    if (status != STATUS_OK) {
+        advise_on_rights(d->config->dir, e);
         return status;
+    }
     if (d->config->cluster_init && consensus_state_is_elsewhere(recovered))
         log_warn("server",
                  "cluster-init is still set: take it out, or this node founds a second "

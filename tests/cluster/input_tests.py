@@ -258,6 +258,7 @@ def a_directory_that_may_not_be_written_is_named():
                                   env=dict(os.environ, TSAN_OPTIONS=""))  # whose file nobody may not read
             text = done.stdout + done.stderr
             assert done.returncode == 1 and path in text and "Permission denied" in text, text
+            assert "chown -R" in text, text
 
 
 def a_taken_peer_port_is_named():
