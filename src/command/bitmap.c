@@ -439,10 +439,16 @@ static void store_result(struct exec *x, struct bytes result)
     struct object o;
     open_key(x, 2, TYPE_NONE, &o);
     if (result.size > 0) {
+        const bool had_other_type = o.type != TYPE_NONE && o.type != TYPE_STRING;
         object_set_string(&o, result);
         object_set_deadline(&o, 0);
         o.encoding = ENCODING_RAW;
-        changed(x, &o, EVENT_STRING, "set");
+        if (had_other_type) { /* changed() would call the key new */
+            object_save(&o);
+            key_event(x, EVENT_STRING, "set", x->db, x->args[2]);
+        } else {
+            changed(x, &o, EVENT_STRING, "set");
+        }
     } else if (o.type != TYPE_NONE) {
         delete_key(x, &o);
     }
