@@ -18,7 +18,7 @@
 
 #define LINKS_MAX 64               /* two channels to each node of the consensus half's book */
 #define HINTS_MAX 16
-#define PLACES_MAX (HINTS_MAX + 2) /* where a node is looked for: peer_link.c */
+#define PLACES_MAX (HINTS_MAX + 3) /* where a node is looked for: peer_link.c */
 #define PEER_TLS_PER_SECOND 64     /* handshakes that are accepted */
 #define INCARNATIONS_MAX 64        /* nodes whose newest life is remembered */
 

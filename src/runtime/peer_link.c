@@ -4,7 +4,8 @@
  *   while -> ...
  *
  * A name is looked up for each attempt, except for the one right after a break: failover does not
- * wait for a name server. While none answers, the address that worked last is dialed. */
+ * wait for a name server. While none answers, the address that worked last is dialed. Where
+ * the name fails, a node that has dialed this one is tried at the source of that connection. */
 
 #define _GNU_SOURCE /* memrchr */
 #include "runtime/chaos.h"
@@ -139,16 +140,50 @@ static void link_resolve(struct link *l)
     peer_socket_ring(fd, l->peers->bell);
 }
 
-/* Where a node may be: at its address, at a hint, or where this node was before it moved. */
+/* Where a node may be: at its address, at the source of its own connection, at a hint, or where
+ * this node was before it moved. */
+enum { PLACE_ADDRESS, PLACE_SOURCE, PLACE_FIRST_HINT };
+
 static uint32_t place_count(const struct peers *p)
 {
-    return 1 + p->hint_count + (p->former.port != 0);
+    return PLACE_FIRST_HINT + p->hint_count + (p->former.port != 0);
 }
 
-static const struct peer_address *place_at(const struct link *l, uint32_t turn)
+/* Caches give the old address of a name long after its node is back at a new one, and meanwhile a
+ * rolling restart stops the next node. false: it announces no name, or has no connection here. */
+static bool find_source(const struct link *l, struct peer_address *source)
+{
+    struct lookup_result numeric;
+    if (lookup_now(l->address.host, l->address.port, AI_NUMERICHOST, &numeric))
+        return false;
+    struct queue *incoming = &l->peers->incoming;
+    for (struct queue_node *at = queue_first(incoming); at != NULL; at = queue_next(incoming, at)) {
+        const struct peer_conn *c = container_of(at, struct peer_conn, node);
+        if (c->state == CONN_UP && c->hello.from == l->to &&
+            address_equal(&c->hello.announce, &l->address)) {
+            *source = (struct peer_address){.port = l->address.port};
+            return peer_socket_their_host(c->stream.fd, source->host);
+        }
+    }
+    return false;
+}
+
+/* Sets dialed to the place whose turn it is. */
+static void choose_place(struct link *l)
 {
     const struct peers *p = l->peers;
-    return turn == 0 ? &l->address : turn <= p->hint_count ? &p->hints[turn - 1] : &p->former;
+    if (l->attempts % place_count(p) == PLACE_SOURCE) {
+        if (find_source(l, &l->dialed))
+            return;
+        l->attempts++;
+    }
+    const uint32_t place = l->attempts % place_count(p);
+    if (place == PLACE_ADDRESS)
+        l->dialed = l->address;
+    else if (place < PLACE_FIRST_HINT + p->hint_count)
+        l->dialed = p->hints[place - PLACE_FIRST_HINT];
+    else
+        l->dialed = p->former;
 }
 
 static void link_dial(struct link *l)
@@ -156,7 +191,7 @@ static void link_dial(struct link *l)
     CHECK(l->conn == NULL);
     if (l->resolving != NULL)
         return;
-    l->dialed = *place_at(l, l->attempts % place_count(l->peers));
+    choose_place(l);
     const bool has_just_broken = l->has_just_broken;
     l->has_just_broken = false;
     if (lookup_now(l->dialed.host, l->dialed.port, AI_NUMERICHOST, &l->found))
@@ -199,7 +234,7 @@ void link_lost(struct link *l, bool was_up, bool refused, const char *why)
         note_failure(l, why);
     p->stats.refusals += refused;
     l->has_just_broken = was_up;
-    if (was_up && address_equal(&l->dialed, &l->address))
+    if (was_up && (place == PLACE_SOURCE || address_equal(&l->dialed, &l->address)))
         l->last_up = l->found.addresses[l->tried - 1];
     uint32_t wait_ms = 0;
     if (!was_up) {
@@ -208,7 +243,7 @@ void link_lost(struct link *l, bool was_up, bool refused, const char *why)
     }
     const struct timeval wait = peer_milliseconds(wait_ms);
     event_add(l->retry, &wait);
-    const bool by_hint = place != 0; /* says nothing of the node */
+    const bool by_hint = place != PLACE_ADDRESS; /* says nothing of the node */
     l->attempts = was_up ? 0 : l->attempts + 1;
     if (p->consensus == NULL || (!was_up && (!refused || by_hint)))
         return;

@@ -148,6 +148,22 @@ def nodes_meet_again_while_the_name_server_is_down():
         cluster.wait_writable(60)
 
 
+def a_node_whose_name_is_out_of_date_is_dialed_where_it_dials_from():
+    """A new pod has a new address, and caches of the name server keep the old one while the next pod is stopped."""
+    with named_nodes(2) as (cluster, server):
+        first, second = cluster.nodes
+        start_named(cluster)
+        assert first.call("RAFT", "ADD", named_address(second)) == b"OK"
+        cluster.wait_writable()
+        server.names["node-2"] = []  # asked for when the search list gives nothing
+        for stale in (["127.0.0.2"], [first.host], []):  # nobody is there, another node is, there is no address
+            server.names["node-2.avow"] = stale
+            first.kill()  # it forgets the address that worked last
+            first.start("--announce-host", "node-1")
+            cluster.wait_writable()
+        assert b"node-2" in first.call("RAFT", "STATUS") and second.host.encode() not in first.call("RAFT", "STATUS")
+
+
 def a_lookup_that_hangs_holds_up_neither_writes_nor_the_end():
     with named_nodes(2) as (cluster, _):
         first, second = cluster.nodes
@@ -161,4 +177,5 @@ def a_lookup_that_hangs_holds_up_neither_writes_nor_the_end():
 
 
 TESTS = [nodes_find_each_other_by_name, a_name_that_is_added_to_the_hosts_file_counts_without_a_restart, each_address_of_a_name_is_tried,
-         nodes_meet_again_while_the_name_server_is_down, a_lookup_that_hangs_holds_up_neither_writes_nor_the_end]
+         nodes_meet_again_while_the_name_server_is_down, a_node_whose_name_is_out_of_date_is_dialed_where_it_dials_from,
+         a_lookup_that_hangs_holds_up_neither_writes_nor_the_end]
