@@ -1,4 +1,5 @@
 """container_tests.py -- the image's entry point, contrib/avow-container, with real servers and without an engine."""
+import contextlib
 import os
 import shutil
 import socket
@@ -77,13 +78,22 @@ def a_cluster_with_users_is_made_larger_by_join() -> None:
         containers.wait_answer(1, "OK", "ACL", "SETUSER", "admin", "on", ">a password", "~*", "&*", "+@all")
         containers.wait_answer(1, "NOAUTH", "ACL", "SETUSER", "default", "off")
         containers.count = 2
-        containers.serve(2)
+        second = containers.serve(2)
         join = containers.start(1, "join")
         containers.wait_said("join", "NOAUTH")
         join.terminate()
         assert join.wait(30) == 1  # as process 1 it gets the signal only if it has a trap
         assert containers.start(1, "join", AVOW_USER="admin", REDISCLI_AUTH="a password").wait(60) == 0
         containers.wait_answer(2, "NOAUTH", "GET", "k")
+        with contextlib.closing(Client(("127.0.0.1", containers.port))) as admin:
+            admin.call("AUTH", "admin", "a password")
+            wait_for("no second voter", lambda: b"raft_voters:2" in admin.call("RAFT", "STATUS"), 30)
+            admin.call("RAFT", "REMOVE", "2")
+        second.terminate()
+        second.wait(30)
+        containers.serve(2)  # removed, it lets nobody log in to hear that
+        containers.start(1, "join", AVOW_USER="admin", REDISCLI_AUTH="a password")
+        containers.wait_said("join", "127.0.0.2 refuses the login")
 
 
 def join_takes_no_removed_node_for_a_member() -> None:
@@ -107,6 +117,26 @@ def join_takes_no_removed_node_for_a_member() -> None:
         containers.serve(2)
         assert join.wait(60) == 0
         containers.wait_answer(1, "raft_voters:2", "RAFT", "STATUS")
+
+
+def join_needs_no_founder_and_takes_it_back() -> None:
+    with Containers() as containers:
+        containers.count = 2
+        founder = containers.serve(1)
+        containers.serve(2)
+        assert containers.start(1, "join").wait(60) == 0
+        containers.wait_answer(2, "raft_voters:2", "RAFT", "STATUS")
+        containers.wait_answer(2, "OK", "RAFT", "REMOVE", "1")
+        founder.terminate()
+        founder.wait(30)
+        containers.count = 3
+        containers.serve(3)
+        join = containers.start(1, "join")
+        containers.wait_answer(3, "raft_voters:2", "RAFT", "STATUS")
+        shutil.rmtree(containers.volume(1))
+        containers.serve(1)
+        assert join.wait(60) == 0
+        containers.wait_answer(1, "raft_voters:3", "RAFT", "STATUS")
 
 
 def a_founder_whose_first_start_failed_founds_at_the_next() -> None:
@@ -137,5 +167,6 @@ def a_server_that_does_not_listen_yet_is_healthy() -> None:
 
 TESTS = [a_cluster_with_users_is_made_larger_by_join,
          join_takes_no_removed_node_for_a_member,
+         join_needs_no_founder_and_takes_it_back,
          a_founder_whose_first_start_failed_founds_at_the_next,
          a_server_that_does_not_listen_yet_is_healthy]
