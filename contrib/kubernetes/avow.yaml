@@ -88,6 +88,9 @@ spec:
           resources:
             requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 2Gi}
+          # It serves until avow-client has stopped sending new connections here.
+          lifecycle:
+            preStop: {exec: {command: [sleep, "5"]}}
           # The process turns, even while it waits for the others: waiting is no reason to kill it.
           livenessProbe:
             exec: {command: [avow-container, healthy]}
@@ -139,6 +142,9 @@ spec:
           env:
             - {name: AVOW_NODES, value: avow-0.avow avow-1.avow avow-2.avow}
             - {name: AVOW_SECRET_FILE, value: /secret/secret}
+            # Needed to add nodes once there are passwords.
+            - {name: AVOW_USER, valueFrom: {secretKeyRef: {name: avow-admin, key: user, optional: true}}}
+            - {name: REDISCLI_AUTH, valueFrom: {secretKeyRef: {name: avow-admin, key: password, optional: true}}}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
