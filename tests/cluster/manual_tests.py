@@ -16,7 +16,7 @@ PROGRAM = re.compile(r"(?:\$ )?(utils/\S+|redis-cli|avow-\w+|apt|apt-get|curl|do
 RUN_BY = {
     "avow-cluster": "tests/cluster/create_tests.py",
     "avow-import": "tests/cluster/import_tests.py",
-    "kubectl": "tests/ship/check-kubernetes",  # the file that it is given; there is no Kubernetes here
+    "kubectl": "tests/ship/check-statefulset",
     "utils/bench/big": ".ci/run",
     "utils/bench/compare": ".ci/run",
     "utils/bench/run": ".ci/run",

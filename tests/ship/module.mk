@@ -1,4 +1,5 @@
 EXTRA_DIST += %D%/README.md %D%/ship.py %D%/image.py %D%/check-deb %D%/check-compose %D%/check-monitoring %D%/check-debian-13 %D%/check-arm64 %D%/check-release
+EXTRA_DIST += %D%/kube.py %D%/check-statefulset
 
 # Root, debootstrap, and Debian's mirror the first time. What they make lies in ship/ of the build directory.
 check-deb: deb
@@ -19,5 +20,10 @@ check-monitoring: avow-server
 check-compose:
 	python3 $(srcdir)/%D%/check-compose
 .PHONY: check-compose
+
+# Root, and the control plane of Kubernetes in PATH: contrib/kubernetes is applied, updated, drained, scaled.
+check-statefulset: avow-server
+	python3 $(srcdir)/%D%/check-statefulset
+.PHONY: check-statefulset
 
 dist_check_SCRIPTS += %D%/check-kubernetes %D%/check-build-depends %D%/check-image-libraries
