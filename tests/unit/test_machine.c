@@ -570,7 +570,8 @@ static void a_key_that_keeps_growing_is_evicted_far_above_maxmemory(void **state
         struct evictor *e = evictor_new();
         struct bytes names;
         const struct evict_rule soonest = {EVICT_SOONEST, true};
-        assert_true(evictor_choose(e, w.k, soonest, (struct evict_need){.bytes = 1000}, &names) > 0);
+        const struct evict_need need = {.bytes = 1000};
+        assert_true(evictor_choose(e, w.k, soonest, need, &names) > 0);
         run(&w, "SETRANGE a 1000000 x");
         run(&w, "SETRANGE b 1000000 x");
         run(&w, rows[i].between);

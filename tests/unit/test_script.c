@@ -299,7 +299,8 @@ static void help_has_one_heading_from_level_22_on(void **state)
     const char *script = "redis.call('set', 'x', 'y') local twice = 0 "
                          "for _, name in ipairs{'script', 'function'} do "
                          "local lines = redis.call(name, 'help') "
-                         "if lines[1].ok == lines[2].ok then twice = twice + 1 end end return twice";
+                         "if lines[1].ok == lines[2].ok then twice = twice + 1 end end "
+                         "return twice";
     for (uint32_t level = 21; level <= 22; level++) {
         struct world w;
         world_init(&w, CACHE_BYTES);
