@@ -495,7 +495,7 @@ static bool admit(struct incoming *in, enum dispatch *outcome)
     }
     in->info = commands_info_of(s->commands, in->command);
     if (in->conn->is_sentinel && !sentinel_open_has(in->info)) {
-        *outcome = dispatch_reject(in, "ERR unknown command: this port is only a Sentinel's");
+        *outcome = dispatch_refuse(in, "ERR unknown command: this port is only a Sentinel's");
         return false;
     }
     in->conn->last_command = in->info;
