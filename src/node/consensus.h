@@ -113,6 +113,8 @@ void consensus_peer_event(struct consensus *c, uint64_t node, enum peer_channel 
 void consensus_peer_build(struct consensus *c, uint64_t node, const struct peer_build *build);
 /* The feature level that is committed, as far as we know; who knows less is no peer. */
 uint32_t consensus_level(const struct consensus *c);
+/* Whether this node and that one both vote, as far as we know. */
+bool consensus_votes_with(const struct consensus *c, uint64_t node);
 /* Whether a write of the log that becomes durable now lets something go on: a commit, a message.
  * Else it may be told with whatever comes next. */
 bool consensus_awaits_disk(const struct consensus *c);

@@ -73,6 +73,12 @@ static void peer_clear(struct peer *p)
     queue_init(&p->waiting);
 }
 
+bool consensus_votes_with(const struct consensus *c, uint64_t node)
+{
+    return node_set_has(&c->config.incoming, c->identity.node_id) &&
+           node_set_has(&c->config.incoming, node);
+}
+
 /* The configurations that its log passes on its way are of before its time, and may know none of
  * those who feed it. */
 bool is_newcomer(const struct consensus *c)

@@ -150,10 +150,13 @@ static uint32_t place_count(const struct peers *p)
 }
 
 /* Caches give the old address of a name long after its node is back at a new one, and meanwhile a
- * rolling restart stops the next node. false: it announces no name, or has no connection here. */
+ * rolling restart stops the next node. Only between voters: a name that never works must fail an
+ * addition, not the next restart of all. false: it announces no name, or has no connection here. */
 static bool find_source(const struct link *l, struct peer_address *source)
 {
     struct lookup_result numeric;
+    if (l->peers->consensus == NULL || !consensus_votes_with(l->peers->consensus, l->to))
+        return false;
     if (lookup_now(l->address.host, l->address.port, AI_NUMERICHOST, &numeric))
         return false;
     struct queue *incoming = &l->peers->incoming;

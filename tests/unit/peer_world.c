@@ -31,6 +31,12 @@ uint32_t consensus_level(const struct consensus *c)
     return c->level;
 }
 
+bool consensus_votes_with(const struct consensus *c, uint64_t node)
+{
+    (void)c, (void)node;
+    return true;
+}
+
 void consensus_peer_build(struct consensus *c, uint64_t node, const struct peer_build *build)
 {
     (void)node;
