@@ -161,12 +161,11 @@ static bool read_one_string(struct rdb_source *s)
 static bool read_strings(struct rdb_source *s, uint64_t parts)
 {
     uint64_t length;
-    struct bytes string;
     if (!rdb_read_length(s, &length))
         return false;
     for (; length > 0; length--)
         for (uint64_t i = 0; i < parts; i++)
-            if (!rdb_read_string(s, &string) || !rdb_add(s, string))
+            if (!read_one_string(s))
                 return false;
     return true;
 }
@@ -271,15 +270,20 @@ static bool element_score(const struct blob_element *e, double *score)
     return true;
 }
 
+static bool add_rest(struct rdb_source *s, struct blob *b)
+{
+    struct blob_element e;
+    while (blob_next(b, &e))
+        if (!rdb_add(s, element_text(s, &e)))
+            return false;
+    return rdb_corrupt_unless(s, blob_is_whole(b));
+}
+
 static bool add_all(struct rdb_source *s, enum blob_form form, struct bytes bytes)
 {
     struct blob b;
-    struct blob_element e;
     blob_open(&b, form, bytes);
-    while (blob_next(&b, &e))
-        if (!rdb_add(s, element_text(s, &e)))
-            return false;
-    return rdb_corrupt_unless(s, blob_is_whole(&b));
+    return add_rest(s, &b);
 }
 
 static bool add_all_scored(struct rdb_source *s, enum blob_form form, struct bytes bytes)
@@ -385,12 +389,7 @@ static bool read_packed_values(struct rdb_source *s)
     if (!rdb_read_string(s, &bytes))
         return false;
     blob_open(&b, BLOB_LISTPACK, bytes);
-    if (!rdb_corrupt_unless(s, blob_next(&b, &e) && e.is_number))
-        return false;
-    while (blob_next(&b, &e))
-        if (!rdb_add(s, element_text(s, &e)))
-            return false;
-    return rdb_corrupt_unless(s, blob_is_whole(&b));
+    return rdb_corrupt_unless(s, blob_next(&b, &e) && e.is_number) && add_rest(s, &b);
 }
 
 static bool read_with_names(struct rdb_source *s, bool is_packed)
