@@ -60,7 +60,29 @@ static bool is_down(const struct doctor *d, uint32_t i)
     return !m->is_connected || (is_leader(d) && silent_ms > limit_ms);
 }
 
+/* Whether a member refuses this process, since another one is connected there as this node. Then a
+ * quarantine, a lost majority and lost members are what this process sees, not what the cluster
+ * has: replacing this node's number, or recovering from here, would harm the original. */
+static bool has_rival(const struct doctor *d)
+{
+    for (uint32_t i = 0; i < d->status->member_count; i++)
+        if (bytes_has_prefix(bytes_from_string(d->status->members[i].failure),
+                             BYTES("ERR " PEER_REFUSAL_RIVAL)))
+            return true;
+    return false;
+}
+
 /* --- the checks, the worst first -------------------------------------------------------------- */
+
+static void check_rival(struct doctor *d)
+{
+    if (has_rival(d))
+        say(d, "stop the process on the copy, most likely this one, and leave the original "
+               "running; then look at RAFT DOCTOR on the original. For one more node: start it "
+               "with an empty directory, and RAFT ADD it",
+            "Two processes run as node %llu: one was started on a copy of the other's directory. "
+            "Members refuse this one, and talk to the other.", U(node_id(d->s->node)));
+}
 
 static void check_service(struct doctor *d)
 {
@@ -68,6 +90,8 @@ static void check_service(struct doctor *d)
     if (status->removed)
         say(d, "use another node; to use this machine again: stop the node, empty its directory, "
             "start it, RAFT ADD it on a member", "This node was removed from its cluster.");
+    if (has_rival(d))
+        return;
     if (status->quarantined)
         say(d, d->s->config.auto_heal
                ? "wait: with auto-heal yes it wipes itself when all others are well, and comes "
@@ -76,7 +100,7 @@ static void check_service(struct doctor *d)
                  "another node: RAFT REPLACE <its number> <its peer address>",
             "This node is quarantined: %s. It answers no command on data.",
             status->outlived ? "it runs on an older copy of its directory, and lacks what it has "
-                               "promised since"
+                               "promised since; or a copy of its directory was started while it ran"
                              : "its state differs from what a majority has");
     else if (status->digest_wrong != 0)
         say(d, "wait: it hands over leadership, then it is quarantined",
@@ -132,7 +156,7 @@ static void check_leader(struct doctor *d)
         lost += m->voter && is_lost;
         down += m->voter && !is_lost && is_down(d, i);
     }
-    if (d->status->raft.leader != 0 || d->status->removed)
+    if (d->status->raft.leader != 0 || d->status->removed || has_rival(d))
         return;
     if (voters == 0)
         say(d, "if it stays so, see that the members can reach this node at its announce-host",
@@ -205,7 +229,7 @@ static void say_down(struct doctor *d, uint32_t i)
 
 static void check_members(struct doctor *d)
 {
-    if (d->status->removed) /* it hears of them no more */
+    if (d->status->removed || has_rival(d)) /* it hears of them no more */
         return;
     for (uint32_t i = 0; i < d->status->member_count; i++) {
         const struct member *m = &d->status->members[i];
@@ -232,7 +256,7 @@ static void check_places(struct doctor *d)
     for (uint32_t i = 0; i < status->member_count; i++)
         may_be_lost = may_be_lost || is_down(d, i) || status->members[i].is_outlived ||
                       !status->members[i].is_alive;
-    if (may_be_lost && !status->removed && status->member_count == RAFT_NODES_MAX)
+    if (may_be_lost && !status->removed && !has_rival(d) && status->member_count == RAFT_NODES_MAX)
         say(d, "to replace a member: first RAFT REMOVE it, then RAFT ADD the empty node",
             "The cluster has %d members, the most: RAFT REPLACE and auto-heal lack a free place.",
             RAFT_NODES_MAX);
@@ -427,9 +451,9 @@ static void check_certificates(struct doctor *d)
 uint32_t doctor_find(struct server *s, doctor_says *says, void *context)
 {
     static void (*const checks[])(struct doctor *) = {
-        check_service, check_start, check_memory, check_leader, check_members, check_places,
-        check_disk, check_lag, check_clock, check_changes, check_levels, check_archive,
-        check_certificates, check_peers_tls, check_scrub, check_settings,
+        check_rival, check_service, check_start, check_memory, check_leader, check_members,
+        check_places, check_disk, check_lag, check_clock, check_changes, check_levels,
+        check_archive, check_certificates, check_peers_tls, check_scrub, check_settings,
     };
     struct doctor d = {.s = s, .status = &s->consensus, .says = says,
                        .context = context};

@@ -217,7 +217,8 @@ static void outlived(struct consensus *c, const struct said *said)
               "have heard later lives of it", "boot=%" PRIu64 " known_boot=%" PRIu64
               " lost=%" PRIu64 " what_to_do=\"%s\"", c->boot, said->receiver.boot, said->lost,
               c->o.auto_heal ? "it heals itself (auto-heal yes)"
-                             : "stop it, empty its directory, RAFT REPLACE it by itself");
+                             : "stop it; unless its original still runs: empty its directory, "
+                               "RAFT REPLACE it by itself");
     c->lives.is_outlived = true;
     c->digests.is_quarantined = true;
     c->status_due = true;

@@ -37,6 +37,8 @@ struct peer_build {
 };
 
 #define PEER_FAILURE_MAX 112
+/* How a peer begins its refusal, behind "ERR ", while another process has the dialer's place. */
+#define PEER_REFUSAL_RIVAL "two processes run as node "
 
 struct transport_port {
     void *context;

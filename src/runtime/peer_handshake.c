@@ -205,9 +205,7 @@ static bool has_rival(const struct peer_conn *c, char why[static 200])
     if (older == NULL || !older->has_taken_back ||
         clock_boot_us() - older->replaced_us >= DEFENDED_US || !are_from_two_places(c, older))
         return false;
-    snprintf(why, 200,
-             "two processes run as node %" PRIu64 ": stop the one whose directory is a "
-             "copy",
+    snprintf(why, 200, PEER_REFUSAL_RIVAL "%" PRIu64 ": stop the one whose directory is a copy",
              c->hello.from);
     return true;
 }

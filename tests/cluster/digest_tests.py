@@ -156,6 +156,7 @@ def an_older_copy_of_a_directory_is_found_out():
             three.start()
             wait_for("quarantine", lambda: three.info("raft").get("raft_service") == "quarantined")
             assert b"older copy" in three.call("RAFT", "DOCTOR")
+            assert b"or a copy of its directory was started" in three.call("RAFT", "DOCTOR")
             assert b"older copy" in two.call("RAFT", "DOCTOR")
             three.kill()
         three.start()
