@@ -12,7 +12,7 @@ static void count(struct census *all, const struct conn *c)
     all->watchers += c->session.watch_count > 0;
     all->watched_keys += c->session.watch_count;
     all->input_max = MAX(all->input_max, c->in.size);
-    all->output_max = MAX(all->output_max, c->out.size + c->parked_bytes);
+    all->output_max = MAX(all->output_max, conn_unsent_bytes(c));
     if (conn_class(c) == CLIENT_REPLICA)
         all->replica_bytes += conn_memory(c);
     else

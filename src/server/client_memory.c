@@ -18,7 +18,7 @@ size_t conn_memory(const struct conn *c)
     const size_t input = MIN(c->in.capacity, buf_footprint(&c->in) + c->missing);
     const size_t requests = input + resp_reader_memory(&c->reader) + buf_footprint(&c->postponed) +
                             buf_footprint(&c->watching) + c->settings.capacity;
-    const size_t replies = buf_footprint(&c->out) + c->parked_bytes;
+    const size_t replies = buf_footprint(&c->out) + c->shared.unsent_bytes + c->parked_bytes;
     return sizeof(*c) + tls + requests + replies + session_memory(&c->session) +
            c->subscriber.bytes + c->tracker.prefix_bytes;
 }

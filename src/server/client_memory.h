@@ -20,7 +20,7 @@ struct client_memory {
     uint64_t sum;   /* of conn.counted_bytes, while there is a limit */
 };
 
-/* Bytes that it holds. A channel or prefix counts in full for each client that uses it. */
+/* Bytes that it holds. A channel, prefix or shared text counts in full for each that uses it. */
 size_t conn_memory(const struct conn *c);
 /* The most that it may hold; SIZE_MAX: no limit applies to it. */
 size_t client_memory_max(const struct conn *c);

@@ -120,6 +120,7 @@ void conn_close(struct conn *c, const char *why)
     end_subscriptions(c);
     stop_observing(c);
     conn_socket_close(c);
+    shared_output_drop(c);
     if (c->is_ready)
         queue_remove(&c->ready_node);
     if (c->has_output)
@@ -140,7 +141,7 @@ void conns_reap(struct server *s)
         struct conn *c = container_of(node, struct conn, node);
         buf_clear(&c->in);
         intake_note(c);
-        outlet_release(c);
+        outlet_free(s, &c->out);
         buf_clear(&c->postponed);
         buf_clear(&c->watching);
         buf_clear(&c->settings);
@@ -193,6 +194,7 @@ void conn_lose(struct conn *c)
         conn_close(c, "closed by client");
         return;
     }
+    shared_output_drop(c);
     buf_reset(&c->out);
     conn_watch_room(c, false);
     c->has_ended = true; /* it is not to wait in a BLPOP behind them */
@@ -212,6 +214,22 @@ void conn_push(struct conn *c, struct bytes bytes)
     if (c->state == CONN_CLOSED || !conn_admit_push(c, bytes.size))
         return;
     slots_add_push(c, bytes);
+    conn_socket_pushed(c);
+    conn_note_output(c);
+}
+
+void conn_push_shared(struct conn *c, struct bytes head, struct shared_text *text)
+{
+    const struct bytes body = shared_text_bytes(text), tail = BYTES("\r\n");
+    if (c->state == CONN_CLOSED || !conn_admit_push(c, head.size + body.size + tail.size))
+        return;
+    slots_add_push(c, head);
+    if (slots_hold_push(c)) {
+        slots_add_push(c, body);
+        slots_add_push(c, tail);
+    } else {
+        shared_output_append(c, text, tail);
+    }
     conn_socket_pushed(c);
     conn_note_output(c);
 }
@@ -581,9 +599,9 @@ void conns_cron(struct server *s)
             conn_lose(c);
             continue;
         }
-        if (c->out.size >= CONN_READ_SIZE) /* the replies of others may have gone (outlet.h) */
+        if (conn_sendable_bytes(c) >= CONN_READ_SIZE) /* others' replies may have gone (outlet.h) */
             conn_go_on(c);
-        if (c->out.size + c->parked_bytes > 0)
+        if (conn_unsent_bytes(c) > 0)
             conn_check_output(c);
         else if (idle_ms > 2000 && c->out.capacity > 0) {
             buf_clear(&c->out);

@@ -26,6 +26,7 @@
 #include "server/io_threads.h"
 #include "server/pubsub.h"
 #include "server/session.h"
+#include "server/shared_output.h"
 #include "server/tracking.h"
 #include "server/write_window.h"
 
@@ -108,6 +109,7 @@ struct conn {
     char address[CONN_ADDRESS_MAX], local_address[CONN_ADDRESS_MAX];
 
     struct buf in, out;
+    struct shared_output shared; /* large messages within out */
     struct slot *replying; /* was begun and is not complete; NULL: none */
     struct slot *pushed;   /* the last one that has pushes; NULL: none */
     struct buf postponed; /* the requests of such slots, encoded, oldest first */
@@ -186,6 +188,8 @@ void conn_make_ready(struct conn *c);
 /* Bytes that are no reply (MONITOR, messages, invalidations): at once, or behind the reply that is
  * being made for it. */
 void conn_push(struct conn *c, struct bytes bytes);
+/* The same for head, which ends with the header of a bulk string, and that string's text. */
+void conn_push_shared(struct conn *c, struct bytes head, struct shared_text *text);
 void conn_forget_listening(struct conn *c); /* subscriptions, tracking, MONITOR */
 /* Whose output-buffer limit is its; what CLIENT LIST calls its type. */
 enum client_class conn_class(const struct conn *c);
@@ -206,6 +210,18 @@ void conns_cron(struct server *s);
 void conns_resume(struct server *s);
 
 /* --- conn_output.c ---------------------------------------------------------------------------- */
+
+/* Bytes that wait for its socket alone. */
+static inline size_t conn_sendable_bytes(const struct conn *c)
+{
+    return c->out.size + c->shared.unsent_bytes;
+}
+
+/* And those that wait for an earlier reply. */
+static inline size_t conn_unsent_bytes(const struct conn *c)
+{
+    return conn_sendable_bytes(c) + c->parked_bytes;
+}
 
 void conn_note_output(struct conn *c);  /* something was appended to out */
 size_t conn_output_max(const struct conn *c); /* bytes of replies that may be unsent */
@@ -264,6 +280,7 @@ size_t slot_unsent_beside(const struct slot *slot);
 /* A push goes behind all earlier pushes; and behind the reply that is being made, or else behind
  * all that were made, an invalidation also behind those that are late. */
 void slots_add_push(struct conn *c, struct bytes bytes);
+bool slots_hold_push(const struct conn *c); /* one that came now would wait in a slot */
 /* No reply of c is being made. One that was begun may wait for long: pushes pass it. */
 void slots_release_pushes(struct conn *c);
 /* The reply is there: it, and those behind it that waited, go on to out. */

@@ -45,7 +45,7 @@ size_t conn_output_max(const struct conn *c)
 /* One turn may push any amount. Nobody is closed here: the caller walks through subscriptions. */
 bool conn_admit_push(struct conn *c, size_t size)
 {
-    const size_t unsent = c->out.size + c->parked_bytes + size;
+    const size_t unsent = conn_unsent_bytes(c) + size;
     if (unsent > SOCKET_BYTES && unsent - SOCKET_BYTES > conn_output_max(c)) {
         c->lost_push = c->lost_reply = true;
         conn_note_output(c);
@@ -57,7 +57,7 @@ void conn_check_output(struct conn *c)
 {
     struct server *s = c->server;
     const struct output_limit *limit = limit_of(c);
-    const size_t size = c->out.size + c->parked_bytes;
+    const size_t size = conn_unsent_bytes(c);
     if (limit->soft_bytes == 0 || size < limit->soft_bytes)
         c->soft_limit_since_us = 0;
     else if (c->soft_limit_since_us == 0)
@@ -82,12 +82,21 @@ bool conn_delays_stop(const struct conn *c)
                               c->out.size > 0 || (link != NULL && io_link_is_writing(link)));
 }
 
+/* Output without shared texts, as shared_output_write(). */
+static ssize_t write_own(struct conn *c)
+{
+    const ssize_t sent = stream_write(&c->stream, buf_data(&c->out), c->out.size);
+    if (sent > 0)
+        buf_consume(&c->out, (size_t)sent);
+    return sent;
+}
+
 /* What the socket takes; false: the client is gone. */
 static bool write_output(struct conn *c)
 {
     ssize_t sent = 0;
     if (c->out.size > 0) {
-        sent = stream_write(&c->stream, buf_data(&c->out), c->out.size);
+        sent = c->shared.unsent_bytes > 0 ? shared_output_write(c) : write_own(c);
         c->server->stats.writes++;
     }
     if (sent == STREAM_BROKEN)
@@ -98,13 +107,12 @@ static bool write_output(struct conn *c)
         c->server->stats.output_bytes += (size_t)sent - again;
         c->bytes_out += (size_t)sent - again;
         c->active_ms = c->server->now_ms;
-        buf_consume(&c->out, (size_t)sent);
     }
-    if (c->out.size + c->parked_bytes == 0) /* conn_check_output() sees only those with some */
+    if (conn_unsent_bytes(c) == 0) /* conn_check_output() sees only those with some */
         c->soft_limit_since_us = 0;
     c->delays_stop = conn_delays_stop(c);
     if (c->out.size == 0 && c->out.capacity > OUT_MEMORY_KEPT)
-        outlet_release(c);
+        outlet_free(c->server, &c->out);
     outlet_note(c, sent > 0 ? (size_t)sent : 0);
     return true;
 }

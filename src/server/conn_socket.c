@@ -184,7 +184,7 @@ void conn_socket_place(struct conn *c)
  * them, but nothing slows publishers: a client that reads at once would reach its output limit. */
 void conn_socket_pushed(struct conn *c)
 {
-    if (c->out.size + c->parked_bytes <= LINK_BYTES)
+    if (conn_unsent_bytes(c) <= LINK_BYTES)
         return;
     c->stays_until_us = c->server->now_us + STAY_US;
     if (c->stream.link != NULL)
@@ -199,6 +199,7 @@ static void take_back(struct conn *c, const struct io_rest *rest)
         buf_append_bytes(&out, buf_bytes(&c->out));
         buf_clear(&c->out);
         c->out = out;
+        shared_output_shift(c, rest->out.size);
         c->returned_bytes += rest->out.size;
     }
     if (rest->in.size > 0) { /* as read_ahead() leaves it */

@@ -163,7 +163,7 @@ void client_describe(const struct conn *c, struct buf *to)
                session->in_multi ? (long long)session->queue_count : -1, session->watch_count,
                MAX(c->in.size, c->request_bytes),
                c->in.capacity - MIN(c->in.capacity, c->in.size));
-    const size_t own = MIN(c->out.size, OUT_BLOCK), beyond = c->out.size - own + c->parked_bytes;
+    const size_t own = MIN(c->out.size, OUT_BLOCK), beyond = conn_unsent_bytes(c) - own;
     buf_printf(to, "multi-mem=%zu rbs=%zu rbp=%zu obl=%zu oll=%zu omem=%zu tot-mem=%zu ",
                buf_footprint(&session->queue), MIN(c->out.capacity, OUT_BLOCK),
                MIN(c->out.capacity, OUT_BLOCK), own, (beyond + OUT_BLOCK - 1) / OUT_BLOCK, beyond,

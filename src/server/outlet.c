@@ -30,16 +30,16 @@ static void end_release(struct job *job)
     free(container_of(job, struct release, job));
 }
 
-void outlet_release(struct conn *c)
+void outlet_free(struct server *s, struct buf *memory)
 {
-    if (c->out.capacity < SLOW_FREE_BYTES) {
-        buf_clear(&c->out);
+    if (memory->capacity < SLOW_FREE_BYTES) {
+        buf_clear(memory);
         return;
     }
-    const struct workers_port workers = node_workers(c->server->node);
+    const struct workers_port workers = node_workers(s->node);
     struct release *r = xmalloc(sizeof(*r));
-    *r = (struct release){{.work = free_memory, .done = end_release}, c->out};
-    buf_init(&c->out);
+    *r = (struct release){{.work = free_memory, .done = end_release}, *memory};
+    buf_init(memory);
     workers.submit(workers.context, WORKER_READ, &r->job);
 }
 
@@ -48,7 +48,7 @@ void outlet_note(struct conn *c, size_t sent)
     struct server *s = c->server;
     const size_t size = c->state == CONN_CLOSED ? 0 : c->out.capacity + c->parked_bytes;
     if (sent > 0 || c->out.size == 0) /* making a large reply may have taken this turn seconds */
-        c->sent_us = c->out.size > CONN_READ_SIZE ? clock_boot_us() : s->now_us;
+        c->sent_us = conn_sendable_bytes(c) > CONN_READ_SIZE ? clock_boot_us() : s->now_us;
     s->unsent_bytes += size;
     s->unsent_bytes -= c->unsent_bytes;
     c->unsent_bytes = size;
@@ -57,8 +57,14 @@ void outlet_note(struct conn *c, size_t sent)
 
 bool outlet_may_take(const struct conn *c)
 {
-    return c->out.size < (c->server->unsent_bytes > OUTLET_BYTES_MAX ? CONN_READ_SIZE
-                                                                      : CONN_UNSENT_MAX);
+    return conn_sendable_bytes(c) <
+           (c->server->unsent_bytes > OUTLET_BYTES_MAX ? CONN_READ_SIZE : CONN_UNSENT_MAX);
+}
+
+/* What it keeps in memory, alone or with others. */
+static size_t held_bytes(const struct conn *c)
+{
+    return c->unsent_bytes + c->shared.unsent_bytes;
 }
 
 static void close_one(struct conn *c, const char *why)
@@ -66,7 +72,7 @@ static void close_one(struct conn *c, const char *why)
     struct server *s = c->server;
     log_warn("client", "closing a client whose replies take the memory that others need",
              "id=%llu addr=%s bytes=%zu all=%llu why=\"%s\"", (unsigned long long)c->id,
-             c->address, c->unsent_bytes, (unsigned long long)s->unsent_bytes, why);
+             c->address, held_bytes(c), (unsigned long long)s->unsent_bytes, why);
     s->stats.output_limit_closes++;
     conn_close(c, "unsent replies of all clients");
 }
@@ -77,7 +83,7 @@ static struct conn *largest(struct server *s)
     struct queue_node *node = queue_first(&s->conns);
     for (; node != NULL; node = queue_next(&s->conns, node)) {
         struct conn *c = container_of(node, struct conn, node);
-        if (found == NULL || c->unsent_bytes > found->unsent_bytes)
+        if (found == NULL || held_bytes(c) > held_bytes(found))
             found = c;
     }
     return found;
@@ -87,7 +93,7 @@ void outlet_turn(struct server *s)
 {
     while (s->unsent_bytes > OUTLET_BYTES_HARD) {
         struct conn *c = largest(s);
-        if (c == NULL || s->unsent_bytes - c->unsent_bytes <= OUTLET_BYTES_HARD)
+        if (c == NULL || s->unsent_bytes <= OUTLET_BYTES_HARD + held_bytes(c))
             return;
         close_one(c, "it holds most");
     }
@@ -99,7 +105,7 @@ void outlet_cron(struct server *s)
     for (; node != NULL && s->unsent_bytes > OUTLET_BYTES_MAX; node = next) {
         next = queue_next(&s->conns, node);
         struct conn *c = container_of(node, struct conn, node);
-        if (c->out.size > CONN_READ_SIZE && s->now_us > c->sent_us + STALL_US &&
+        if (conn_sendable_bytes(c) > CONN_READ_SIZE && s->now_us > c->sent_us + STALL_US &&
             !conn_socket_has_room(c))
             close_one(c, "it takes nothing");
     }

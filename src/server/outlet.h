@@ -5,7 +5,8 @@
  * of them hold is above OUTLET_BYTES_MAX, who has more than CONN_READ_SIZE unsent is asked nothing
  * more, and who has taken none of it for a while is closed. Requests that were taken before are
  * still answered, until all but the one that holds most hold OUTLET_BYTES_HARD: then that one is
- * closed. So memory is bounded by as much, one client's replies, and those of one turn. */
+ * closed. So memory is bounded by as much, one client's replies, and those of one turn. A message
+ * that subscribers share counts once (shared_output.h). */
 
 #ifndef SERVER_OUTLET_H
 #define SERVER_OUTLET_H
@@ -15,13 +16,14 @@
 #define OUTLET_BYTES_MAX ((uint64_t)256 << 20)
 #define OUTLET_BYTES_HARD ((uint64_t)1 << 30)
 
+struct buf;
 struct conn;
 struct server;
 
 /* The connection has sent so many bytes, its buffer has changed, or it is closed. */
 void outlet_note(struct conn *c, size_t sent);
-/* Empties the connection's output, and frees its memory. */
-void outlet_release(struct conn *c);
+/* Empties a buffer of output, and frees its memory. */
+void outlet_free(struct server *s, struct buf *memory);
 /* Whether it may be asked for more. */
 bool outlet_may_take(const struct conn *c);
 /* Each turn, when all was sent that could be: closes who is to go. */

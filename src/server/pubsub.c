@@ -8,6 +8,11 @@
 #include "server/sentinel_open.h"
 #include "server/server.h"
 
+/* A shared text costs each subscriber two more writes: it is for messages whose copies would take
+ * much memory. Of smaller ones, 10,000 copies stay below OUTLET_BYTES_HARD. */
+#define SHARED_TEXT_BYTES_MIN ((size_t)64 << 10)
+#define SHARED_COPIES_BYTES_MIN ((uint64_t)4 << 20)
+
 struct teller {
     struct queue_node in_tellers;
     struct queue counts; /* struct remote_count */
@@ -344,8 +349,9 @@ size_t pubsub_forget_some(struct conn *c, size_t max)
 
 static const char *const message_words[TOPIC_KINDS] = {"message", "pmessage", "smessage"};
 
+/* With is_shared it ends where the bytes of the text would begin. */
 static void write_message(struct buf *to, enum resp_protocol p, const struct topic *t,
-                          const struct message *m)
+                          const struct message *m, bool is_shared)
 {
     const bool by_pattern = t->kind == TOPIC_PATTERN;
     resp_push(to, p, by_pattern ? 4 : 3);
@@ -353,7 +359,10 @@ static void write_message(struct buf *to, enum resp_protocol p, const struct top
     if (by_pattern)
         resp_bulk(to, topic_name(t));
     resp_bulk(to, m->channel);
-    resp_bulk(to, m->text);
+    if (is_shared)
+        buf_printf(to, "$%zu\r\n", m->text.size);
+    else
+        resp_bulk(to, m->text);
 }
 
 enum reach { REACH_ALL, REACH_PLAIN, REACH_TLS };
@@ -370,9 +379,12 @@ static uint64_t deliver_to(struct pubsub *p, const struct topic *t, const struct
         const int version = c->session.protocol == RESP3;
         struct buf *bytes = &p->message[version];
         if (!is_written[version])
-            write_message(bytes, version ? RESP3 : RESP2, t, m);
+            write_message(bytes, version ? RESP3 : RESP2, t, m, p->shared != NULL);
         is_written[version] = true;
-        conn_push(c, buf_bytes(bytes));
+        if (p->shared != NULL)
+            conn_push_shared(c, buf_bytes(bytes), p->shared);
+        else
+            conn_push(c, buf_bytes(bytes));
     }
     buf_recycle(&p->message[0]);
     buf_recycle(&p->message[1]);
@@ -414,10 +426,27 @@ static uint64_t deliver_tls(struct pubsub *p, const struct topic *t, const struc
     return deliver_to(p, t, m, REACH_TLS);
 }
 
+static bool is_worth_sharing(const struct server *s, const struct message *m)
+{
+    if (m->text.size < SHARED_TEXT_BYTES_MIN)
+        return false;
+    const uint64_t receivers = pubsub_local_receivers(s, m);
+    return receivers > 1 && receivers * m->text.size >= SHARED_COPIES_BYTES_MIN;
+}
+
 uint64_t pubsub_deliver(struct server *s, const struct message *m)
 {
+    struct pubsub *p = &s->pubsub;
     server_acl_silence(s);
-    return s->pubsub.subscriptions == 0 ? 0 : for_topics(&s->pubsub, m, deliver_all);
+    if (p->subscriptions == 0)
+        return 0;
+    if (!is_worth_sharing(s, m))
+        return for_topics(p, m, deliver_all);
+    p->shared = shared_text_new(s, m->text);
+    const uint64_t receivers = for_topics(p, m, deliver_all);
+    shared_text_unref(s, p->shared);
+    p->shared = NULL;
+    return receivers;
 }
 
 void pubsub_deliver_by_tls(struct pubsub *p, const struct message *m, bool over_tls)

@@ -113,7 +113,7 @@ struct buf *slot_out(struct slot *slot)
 size_t slot_unsent_beside(const struct slot *slot)
 {
     const struct conn *c = slot->conn;
-    return c->parked_bytes + (c->first == slot ? 0 : c->out.size);
+    return conn_unsent_bytes(c) - (c->first == slot ? c->out.size : 0);
 }
 
 static void count_parked(struct slot *slot)
@@ -150,6 +150,11 @@ void slots_add_push(struct conn *c, struct bytes bytes)
         return;
     c->pushed = slot;
     count_parked(slot);
+}
+
+bool slots_hold_push(const struct conn *c)
+{
+    return slot_before_push(c) != NULL;
 }
 
 void slots_release_pushes(struct conn *c)

@@ -226,6 +226,25 @@ def connections_at_io_threads_behave_as_all() -> None:
     with_node(scenario)
 
 
+def subscribers_share_a_large_message() -> None:
+    """Their own copies would take more than all clients may hold."""
+    texts = [b"%d" % i * 20000 for i in range(3)] + [os.urandom(4 << 20), b"between", os.urandom(100000), b"end"]
+    wanted = b"".join(encode("message", "wide", text) for text in texts)
+
+    def scenario(node: Node, ways: list[Connect]) -> None:
+        subscribers = [client_over(ways[i % 10 == 0]()) for i in range(400)]
+        for subscriber in subscribers:
+            subscriber.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+            subscriber.call("SUBSCRIBE", "wide")
+        publisher = client_over(ways[0]())
+        assert [publisher.call("PUBLISH", "wide", text) for text in texts] == [len(subscribers)] * len(texts)
+        assert int(node.info("memory")["used_memory"]) < 256 << 20
+        for subscriber in subscribers:
+            with subscriber.socket as connection, connection.makefile("rb") as stream:
+                assert stream.read(len(wanted)) == wanted
+    with_node(scenario)
+
+
 def connections_move_in_the_middle_of_their_pipelines() -> None:
     """To I/O threads and back, while they are at work: nothing is lost, doubled or out of order."""
     def scenario(node: Node, ways: list[Connect]) -> None:
@@ -441,5 +460,5 @@ TESTS = [connections_at_io_threads_behave_as_all, connections_move_in_the_middle
          a_node_that_stops_waits_for_late_replies_at_a_thread, a_waiting_client_whose_end_comes_with_bytes_is_gone,
          a_closed_connection_that_lingers_has_a_client_s_descriptor,
          a_node_that_stops_waits_for_late_replies_of_closed_connections,
-         a_closed_connection_lingers_while_its_client_reads_slowly,
+         a_closed_connection_lingers_while_its_client_reads_slowly, subscribers_share_a_large_message,
          bytes_that_a_thread_gives_back_are_counted_once, readers_bring_the_rows_of_a_busy_node_from_the_system_s_memory]

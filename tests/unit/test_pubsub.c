@@ -6,11 +6,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "conn_world.h"
+#include "base/clock.h"
 #include "base/encode.h"
 #include "base/prng.h"
 #include "command/glob.h"
 #include "resp/resp_write.h"
 #include "runtime/loop.h"
+#include "server/outlet.h"
 
 /* A second connection in the place of the first, for send_text() and received(). */
 struct other {
@@ -195,6 +197,135 @@ static void maxmemory_clients_holds_for_one_large_message(void **state)
     conns_cron(w->server);
     flood(w, 1, 24 << 20);
     assert_int_equal(w->server->stats.evicted_clients, 1);
+}
+
+/* --- shared messages -------------------------------------------------------------------------- */
+
+#define LARGE_BYTES ((size_t)2 << 20) /* two subscribers share it */
+
+/* Of bytes that differ by their place and by seed. Appends it as a bulk string to want. */
+static void publish_large(struct world *w, uint64_t seed, struct buf *want)
+{
+    struct buf text = {0};
+    for (uint64_t i = 0; i < LARGE_BYTES / 8; i++)
+        buf_append_le64(&text, seed << 32 | i);
+    pubsub_deliver(w->server, &(struct message){TOPIC_CHANNEL, BYTES("a"), buf_bytes(&text)});
+    if (want != NULL)
+        resp_bulk(want, buf_bytes(&text));
+    buf_clear(&text);
+}
+
+static void expect_bytes(struct world *w, struct bytes want)
+{
+    while (want.size > 0) {
+        turn(w);
+        const ssize_t got = recv(w->client, w->output, MIN(want.size, 70001), 0);
+        assert_true(got > 0);
+        assert_memory_equal(w->output, want.data, (size_t)got);
+        want = bytes_from(want, (size_t)got);
+    }
+    assert_string_equal(received(w), "");
+}
+
+/* The first of two subscribers, of which the second is in w. */
+static struct other subscribe_two(struct world *w)
+{
+    send_text(w, "SUBSCRIBE a\r\n");
+    received(w);
+    const struct other first = take_second(w);
+    send_text(w, "HELLO 3\r\nPSUBSCRIBE a*\r\n");
+    received(w);
+    return first;
+}
+
+static void a_large_message_is_held_once_and_keeps_its_place(void **state)
+{
+    struct world *w = *state;
+    struct other first = subscribe_two(w);
+    struct buf plain = {0}, by_pattern = {0};
+    for (uint64_t i = 0; i < 3; i++) {
+        struct buf text = {0};
+        publish_large(w, i, &text);
+        buf_append_string(&plain, "*3\r\n$7\r\nmessage\r\n$1\r\na\r\n");
+        buf_append_bytes(&plain, buf_bytes(&text));
+        buf_append_string(&by_pattern, ">4\r\n$8\r\npmessage\r\n$2\r\na*\r\n$1\r\na\r\n");
+        buf_append_bytes(&by_pattern, buf_bytes(&text));
+        buf_clear(&text);
+        send_text(w, "PING\r\n");
+        buf_append_string(&by_pattern, "+PONG\r\n");
+    }
+    assert_in_range(w->server->unsent_bytes, 3 * LARGE_BYTES, 3 * LARGE_BYTES + 65536);
+    assert_true(conn_memory(w->conn) > 2 * LARGE_BYTES);
+    expect_bytes(w, buf_bytes(&by_pattern));
+    assert_true(w->server->unsent_bytes >= 3 * LARGE_BYTES);
+    swap(w, &first);
+    expect_bytes(w, buf_bytes(&plain));
+    assert_in_range(w->server->unsent_bytes, 0, 65536);
+    buf_clear(&plain);
+    buf_clear(&by_pattern);
+    close(first.client);
+}
+
+static void a_shared_message_waits_for_the_reply_that_is_being_made(void **state)
+{
+    struct world *w = *state;
+    const struct other first = subscribe_two(w);
+    struct buf want = {0};
+    struct slot *slot = slot_push(w->conn, NULL);
+    slot_begin(slot);
+    buf_append_string(slot_out(slot), "+half");
+    buf_append_string(&want, "+half, whole\r\n>4\r\n$8\r\npmessage\r\n$2\r\na*\r\n$1\r\na\r\n");
+    publish_large(w, 0, &want);
+    buf_append_string(slot_out(slot), ", whole\r\n");
+    slot_complete(slot);
+    expect_bytes(w, buf_bytes(&want));
+    buf_clear(&want);
+    close(first.client);
+}
+
+static void what_an_io_thread_gives_back_goes_before_a_shared_message(void **state)
+{
+    struct world *w = *state;
+    const struct other first = subscribe_two(w);
+    struct buf want = {0};
+    buf_append_string(&want, "+older\r\n>4\r\n$8\r\npmessage\r\n$2\r\na*\r\n$1\r\na\r\n");
+    publish_large(w, 0, &want);
+    conn_socket_hear(w->conn, IO_RETURNED, &(struct io_rest){.out = BYTES("+older\r\n")});
+    buf_append_string(&want, ">4\r\n$8\r\npmessage\r\n$2\r\na*\r\n$1\r\na\r\n");
+    publish_large(w, 1, &want);
+    expect_bytes(w, buf_bytes(&want));
+    buf_clear(&want);
+    close(first.client);
+}
+
+static void shared_messages_count_for_each_subscriber_s_limit(void **state)
+{
+    struct world *w = *state;
+    const struct other first = subscribe_two(w);
+    w->server->config.output_limits[CLIENT_PUBSUB] =
+        (struct output_limit){.hard_bytes = 2 * LARGE_BYTES};
+    for (uint64_t i = 0; i < 3; i++) {
+        assert_int_equal(w->server->stats.output_limit_closes, 0);
+        publish_large(w, i, NULL);
+        turn(w);
+    }
+    assert_int_equal(w->server->stats.output_limit_closes, 2);
+    assert_int_equal(w->server->unsent_bytes, 0);
+    close(first.client);
+}
+
+static void who_takes_nothing_of_a_shared_message_is_closed_if_memory_is_short(void **state)
+{
+    struct world *w = *state;
+    const struct other first = subscribe_two(w);
+    publish_large(w, 0, NULL);
+    turn(w);
+    w->server->unsent_bytes += OUTLET_BYTES_MAX; /* of others */
+    w->server->now_us = clock_boot_us() + 60000000;
+    outlet_cron(w->server);
+    assert_int_equal(w->server->stats.output_limit_closes, 2);
+    assert_int_equal(w->server->unsent_bytes, OUTLET_BYTES_MAX);
+    close(first.client);
 }
 
 /* --- other nodes ------------------------------------------------------------------------------ */
@@ -617,6 +748,11 @@ int main(void)
         TEST(a_slow_subscriber_is_closed_by_its_own_limit),
         TEST(a_subscriber_s_limit_holds_within_a_turn),
         TEST(maxmemory_clients_holds_for_one_large_message),
+        TEST(a_large_message_is_held_once_and_keeps_its_place),
+        TEST(a_shared_message_waits_for_the_reply_that_is_being_made),
+        TEST(what_an_io_thread_gives_back_goes_before_a_shared_message),
+        TEST(shared_messages_count_for_each_subscriber_s_limit),
+        TEST(who_takes_nothing_of_a_shared_message_is_closed_if_memory_is_short),
         TEST(messages_and_counts_go_to_other_nodes),
         TEST(news_wait_for_room_and_are_not_lost),
         TEST(a_quiet_node_sends_a_true_count_now_and_then),

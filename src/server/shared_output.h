@@ -1,0 +1,49 @@
+/* shared_output.h -- a large message that many subscribers get is held once, not by each of them.
+ *
+ * A connection's output is its own buffer, with shared texts spliced in at certain places:
+ *
+ *   out      [reply][... $4000000\r\n][\r\n][reply][... $4000000\r\n][\r\n]
+ *   splices                           ^ text 1                       ^ text 2
+ *
+ * Replies are appended to out as ever, and know nothing of splices. A text counts in full for the
+ * limits of each connection that has to send it, and once for those of all together (outlet.h).
+ *
+ * Invariants:
+ *   1. Bytes of out follow each splice. So out is empty only when nothing is left to send.
+ *   2. Only the data loop touches a text: a link copies what it takes (io_threads.h). */
+
+#ifndef SERVER_SHARED_OUTPUT_H
+#define SERVER_SHARED_OUTPUT_H
+
+#include <sys/types.h>
+
+#include "base/bytes.h"
+
+struct conn;
+struct server;
+struct shared_text;
+struct splice;
+
+/* Embedded in a connection; all zeros when empty. */
+struct shared_output {
+    struct splice *first, *last;
+    size_t unsent_bytes; /* of their texts */
+    size_t before_bytes; /* of out, before the last splice */
+};
+
+/* A copy of text, with one reference. */
+struct shared_text *shared_text_new(struct server *s, struct bytes text);
+struct bytes shared_text_bytes(const struct shared_text *text);
+void shared_text_unref(struct server *s, struct shared_text *text);
+
+/* Appends text, and then tail, which is not empty, to the connection's output. */
+void shared_output_append(struct conn *c, struct shared_text *text, struct bytes tail);
+/* So many bytes were put in front of out. */
+void shared_output_shift(struct conn *c, size_t size);
+/* Writes what the socket takes of out and its splices, and drops that from them. Returns as
+ * stream_write(). */
+ssize_t shared_output_write(struct conn *c);
+/* Forgets the splices: out is not going to be sent. */
+void shared_output_drop(struct conn *c);
+
+#endif
