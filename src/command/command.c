@@ -148,8 +148,8 @@ void command_execute(struct exec *x)
         return;
     }
     CHECK(c->run != NULL);
-    if (x->client != NULL && x->host->begins != NULL)
-        x->host->begins(x->host_context, x);
+    const bool tells_end =
+        x->client != NULL && x->host->begins != NULL && x->host->begins(x->host_context, x);
     note_use(x, counts_as_use(x));
     const bool counts = x->keyspace != NULL && x->client != NULL && x->user != ACL_NODE_USER &&
                         command_reads(c, x->args, x->arg_count);
@@ -159,4 +159,6 @@ void command_execute(struct exec *x)
     if (counts)
         keyspace_count_lookups(x->keyspace, false);
     note_use(x, false);
+    if (tells_end)
+        x->host->ends(x->host_context, x);
 }

@@ -36,8 +36,10 @@ struct exec_host {
     /* Runs a CMD_LOCAL command at its place, replying through x. Only where x->client is real. */
     void (*local)(void *context, struct exec *x);
     /* A command that is not CMD_LOCAL is about to run, at its client: the origin alone hears of
-     * it, and may not touch rows. Or NULL. */
-    void (*begins)(void *context, const struct exec *x);
+     * it, and may not touch rows. true: ends() is to be called when the command has returned. Or
+     * NULL. */
+    bool (*begins)(void *context, const struct exec *x);
+    void (*ends)(void *context, const struct exec *x);
     /* x->client may keep what it reads of key. begins() says so to x->host, and it comes back in
      * its order among the changes. key NULL: they were too many to be told. */
     void (*tracks)(void *context, const struct exec *x, const struct bytes *key);

@@ -384,6 +384,12 @@ void keyspace_set_lookups(struct keyspace *k, struct key_lookups lookups)
     k->lookups = lookups;
 }
 
+void keyspace_report_misses(struct keyspace *k, keyspace_missed *missed, void *context)
+{
+    k->missed = missed;
+    k->missed_context = context;
+}
+
 void keyspace_set_touched(struct keyspace *k, uint64_t touched)
 {
     k->touched = touched;

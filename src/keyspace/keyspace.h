@@ -119,6 +119,10 @@ void keyspace_count_lookups(struct keyspace *k, bool counts);
 void keyspace_count_lookup(struct keyspace *k, bool is_there);
 struct key_lookups keyspace_lookups(const struct keyspace *k);
 void keyspace_set_lookups(struct keyspace *k, struct key_lookups lookups);
+/* From now on object_open() calls missed() for a key that is not there, with the name as it was
+ * given. It may open no key. NULL: no more. */
+typedef void keyspace_missed(void *context, struct bytes name);
+void keyspace_report_misses(struct keyspace *k, keyspace_missed *missed, void *context);
 
 /* cache_turn(), and frees what large requests have left. No object may be open. */
 void keyspace_turn(struct keyspace *k);

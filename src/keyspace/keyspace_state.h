@@ -82,6 +82,8 @@ struct keyspace {
     struct read_keys *read_keys; /* NULL: they are not listed */
     bool notes_use, counts_lookups;
     struct key_lookups lookups;
+    keyspace_missed *missed; /* NULL: misses are not reported */
+    void *missed_context;
     bool writes_short_rows, deletes_spans, splits_long_rows, draws_outside_holes;
 
     const struct missing_rows *probe; /* from object_probe_begin() to its end; else NULL */

@@ -150,6 +150,8 @@ bool object_open(struct keyspace *k, uint32_t db, struct bytes name, struct obje
     const bool is_there = object_open_some(k, db, name, &left, o);
     if (k->counts_lookups)
         keyspace_count_lookup(k, is_there);
+    if (!is_there && k->missed != NULL)
+        k->missed(k->missed_context, name);
     return is_there;
 }
 

@@ -64,14 +64,19 @@ static void refuse_local(void *context, struct exec *x)
                  (int)full.size, name);
 }
 
-static void note_begins(void *context, const struct exec *x)
+static bool note_begins(void *context, const struct exec *x)
 {
     struct script_run *run = context;
     const struct exec *outer = run->outer;
     if (x->command->flags & CMD_READ)
         run->has_read = true;
-    if (outer->host->begins != NULL)
-        outer->host->begins(outer->host_context, x);
+    return outer->host->begins != NULL && outer->host->begins(outer->host_context, x);
+}
+
+static void note_ends(void *context, const struct exec *x)
+{
+    const struct script_run *run = context;
+    run->outer->host->ends(run->outer->host_context, x);
 }
 
 static void note_tracked(void *context, const struct exec *x, const struct bytes *key)
@@ -84,7 +89,7 @@ static void note_tracked(void *context, const struct exec *x, const struct bytes
 
 static const struct exec_host noting_host = {
     .changed = note_changed, .flushed = note_flushed, .local = refuse_local, .begins = note_begins,
-    .tracks = note_tracked,
+    .ends = note_ends, .tracks = note_tracked,
 };
 
 void script_effects_keep(struct script_run *run)

@@ -81,7 +81,8 @@ static void tell_beginnings(struct exec x)
     arena_init(&arena);
     x.arena = &arena;
     for (uint32_t i = 0; i < count && take_command(&x, commands[i]); i++) {
-        x.host->begins(x.host_context, &x);
+        if (x.host->begins(x.host_context, &x))
+            x.host->ends(x.host_context, &x);
         arena_reset(&arena);
     }
     arena_clear(&arena);

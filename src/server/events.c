@@ -7,6 +7,15 @@
 
 #define MISSES_BYTES_MAX ((size_t)1 << 20) /* more are told while their read runs */
 
+/* Memory of the command's arena. */
+struct miss_watch {
+    const struct exec *exec;
+    struct key_list keys;
+    struct bytes *absent; /* the arguments that it is to miss, in their order */
+    size_t absent_count, told_count;
+    uint32_t errors_before;
+};
+
 void events_changed(struct server *s, const struct key_change *change)
 {
     const uint32_t wanted = s->settings->notify_keyspace_events;
@@ -41,8 +50,8 @@ static bool is_one_of(const struct command *c, const char *const *names, size_t 
 static bool is_looked_for(const struct exec *x, const struct key_position *key)
 {
     static const char *const silent[] = {"encoding", "freq", "idletime", "refcount", "usage"};
-    static const char *const readers[] = {"getset", "getdel", "getex", "pfmerge", "xclaim",
-                                          "xautoclaim"}; /* among the writes */
+    static const char *const readers[] = {"getset", "getdel", "getex", "pfmerge", "xack",
+                                          "xclaim", "xautoclaim"}; /* among the writes */
     const struct command *c = x->command;
     if (c->flags & CMD_READ)
         return !is_one_of(c, silent, ARRAY_COUNT(silent));
@@ -85,21 +94,69 @@ static void note_miss(struct server *s, uint32_t db, struct bytes key)
         tell_misses(s);
 }
 
-void events_begins(struct server *s, const struct exec *x)
+/* By place, not by letters: a source may have the name of the destination. */
+static bool is_same_argument(struct bytes a, struct bytes b)
+{
+    return a.data == b.data && a.size == b.size;
+}
+
+static bool is_made_by_pattern(const struct miss_watch *w, struct bytes name)
+{
+    if (!w->exec->command->has_patterns)
+        return false;
+    for (size_t i = 0; i < w->keys.count; i++)
+        if (is_same_argument(name, w->exec->args[w->keys.keys[i].position]))
+            return false;
+    return true;
+}
+
+static void on_miss(void *context, struct bytes name)
+{
+    struct server *s = context;
+    struct miss_watch *w = s->miss_watch;
+    if (w->told_count < w->absent_count && is_same_argument(name, w->absent[w->told_count]))
+        w->told_count++;
+    else if (!is_made_by_pattern(w, name))
+        return;
+    note_miss(s, w->exec->db, name);
+}
+
+bool events_begins(struct server *s, const struct exec *x)
 {
     if (!(s->settings->notify_keyspace_events & EVENT_KEY_MISS) || x->keyspace == NULL ||
         s->pubsub.subscriptions == 0)
-        return;
+        return false;
     struct key_list keys;
     if (strcmp(x->command->group, "scripting") == 0)
-        return; /* its commands look */
-    if (!keyspec_extract(x, &keys))
-        return;
+        return false; /* its commands look */
+    if (!keyspec_extract(x, &keys) || keys.count == 0)
+        return false;
+    struct miss_watch *w = arena_alloc(x->arena, sizeof(*w));
+    *w = (struct miss_watch){.exec = x, .keys = keys, .errors_before = x->reply.errors};
+    w->absent = arena_alloc(x->arena, keys.count * sizeof(*w->absent));
     for (size_t i = 0; i < keys.count; i++) {
         const struct bytes key = x->args[keys.keys[i].position];
         if (is_looked_for(x, &keys.keys[i]) && !is_there(x, key))
-            note_miss(s, x->db, key);
+            w->absent[w->absent_count++] = key;
     }
+    if (w->absent_count == 0 && !x->command->has_patterns)
+        return false;
+    CHECK(s->miss_watch == NULL); /* a command with keys runs no other */
+    s->miss_watch = w;
+    keyspace_report_misses(x->keyspace, on_miss, s);
+    return true;
+}
+
+void events_ends(struct server *s, const struct exec *x)
+{
+    const struct miss_watch *w = s->miss_watch;
+    keyspace_report_misses(x->keyspace, NULL, NULL);
+    s->miss_watch = NULL;
+    const bool looks_first = strcmp(x->command->name, "xautoclaim") == 0; /* in Redis, not here */
+    if (x->reply.errors > w->errors_before && !looks_first)
+        return;
+    for (size_t i = w->told_count; i < w->absent_count; i++)
+        note_miss(s, x->db, w->absent[i]);
 }
 
 void events_read_begins(struct server *s)

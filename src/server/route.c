@@ -315,16 +315,21 @@ static void host_changed(void *context, const struct exec *x, const struct key_c
     events_changed(s, change);
 }
 
-static void host_begins(void *context, const struct exec *x)
+static bool host_begins(void *context, const struct exec *x)
 {
     struct server *s = context;
     const struct slot *slot = ((const struct conn *)x->client)->replying;
     if (slot != NULL && slot->kind == SLOT_WATCH) /* its EXISTS is not the client's */
-        return;
+        return false;
     if (s->hot_keys.is_on)
         hot_keys_note(&s->hot_keys, x);
     tracking_begins(x);
-    events_begins(context, x);
+    return events_begins(s, x);
+}
+
+static void host_ends(void *context, const struct exec *x)
+{
+    events_ends(context, x);
 }
 
 static void host_tracks(void *context, const struct exec *x, const struct bytes *key)
@@ -469,6 +474,7 @@ const struct shard_host server_shard_host = {
              .flushed = host_flushed,
              .local = host_local,
              .begins = host_begins,
+             .ends = host_ends,
              .tracks = host_tracks,
              .publish = host_publish,
              .receivers = host_receivers,

@@ -51,6 +51,7 @@ struct io_threads;
 struct tls_reload;
 struct loop;
 struct listener;
+struct miss_watch;
 struct node;
 
 /* A read that was parsed in this turn and not submitted yet (dispatch.c). */
@@ -192,6 +193,7 @@ struct server {
     struct script_trail script_trail;
     struct buf misses; /* of the read that runs (events.h): db:4 size:4 key, for each */
     bool holds_misses;
+    struct miss_watch *miss_watch; /* of the command that runs (events.c); NULL: none */
     struct queue monitors; /* struct conn */
     struct complaints tls_strangers; /* on the port without TLS */
 

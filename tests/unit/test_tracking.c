@@ -367,7 +367,8 @@ static void a_miss_is_told_by_reads_and_by_writes_that_look(void **state)
         if (i == 3)
             fake_put("k");
         const struct exec x = exec_of(w, names[i], w->conn);
-        server_shard_host.exec.begins(w->server, &x);
+        if (server_shard_host.exec.begins(w->server, &x))
+            server_shard_host.exec.ends(w->server, &x);
         const bool told = strstr(received(w), "$1\r\nk\r\n") != NULL;
         assert_int_equal(told, wants[i]);
     }
