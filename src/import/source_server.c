@@ -18,6 +18,9 @@
 
 #define ACK_US 1000000
 #define SCAN_COUNT 1000
+/* Of the DUMPs that are asked for together. The source makes all their replies at once, and counts
+ * them towards its maxmemory: it evicts keys for them, or refuses writes. */
+#define DUMPS_BYTES ((uint64_t)2 << 20)
 
 static volatile sig_atomic_t is_asked_to_end;
 
@@ -40,6 +43,8 @@ struct replica {
     uint64_t acked_us, heard_us;
     bool is_avow;
     bool has_expiretime;      /* PEXPIRETIME; before 7.0 there was PTTL alone */
+    size_t dumps_max;         /* that are asked for together next, */
+    uint64_t dumped_bytes;    /* and what has come of them */
 };
 
 static bool stop(struct replica *r, const char *format, const char *detail)
@@ -256,10 +261,30 @@ static bool take_key(struct replica *r, uint32_t db, const redisReply *name, uin
                                         ttl->integer >= 0 ? now_ms + (uint64_t)ttl->integer : 0};
         struct sender sender = {r->target, r->progress, &r->in};
         const struct rdb_visitor visitor = sender_visitor(&sender);
+        r->dumped_bytes += payload->len;
         right = pieces_of_dump(&key, &visitor);
     }
     freeReplyObject(payload);
     freeReplyObject(ttl);
+    return right;
+}
+
+/* SCAN gives keys in the order of their hashes, so these tell how large the next ones will be. */
+static bool take_keys(struct replica *r, uint32_t db, redisReply *const *names, size_t count)
+{
+    bool right = true;
+    for (size_t i = 0; i < count; i++) {
+        redisAppendCommand(r->c, "DUMP %b", names[i]->str, names[i]->len);
+        redisAppendCommand(r->c, r->has_expiretime ? "PEXPIRETIME %b" : "PTTL %b", names[i]->str,
+                           names[i]->len);
+    }
+    const uint64_t now_ms = r->has_expiretime ? 0 : clock_wall_ms();
+    r->dumped_bytes = 0;
+    for (size_t i = 0; right && i < count; i++)
+        right = take_key(r, db, names[i], now_ms);
+    const uint64_t fitting = MAX(DUMPS_BYTES / (r->dumped_bytes / count + 1), 1);
+    r->dumps_max = (size_t)MIN(fitting, 2 * MIN(r->dumps_max, SCAN_COUNT));
+    progress_show(r->progress, target_done(r->target), 0);
     return right;
 }
 
@@ -274,15 +299,10 @@ static bool scan_part(struct replica *r, uint32_t db, char cursor[static 32])
     }
     const redisReply *names = reply->element[1];
     snprintf(cursor, 32, "%s", reply->element[0]->str);
-    for (size_t i = 0; i < names->elements; i++) {
-        redisAppendCommand(r->c, "DUMP %b", names->element[i]->str, names->element[i]->len);
-        redisAppendCommand(r->c, r->has_expiretime ? "PEXPIRETIME %b" : "PTTL %b",
-                           names->element[i]->str, names->element[i]->len);
+    for (size_t done = 0, count; right && done < names->elements; done += count) {
+        count = MIN(names->elements - done, r->dumps_max);
+        right = take_keys(r, db, names->element + done, count);
     }
-    const uint64_t now_ms = r->has_expiretime ? 0 : clock_wall_ms();
-    for (size_t i = 0; right && i < names->elements; i++)
-        right = take_key(r, db, names->element[i], now_ms);
-    progress_show(r->progress, target_done(r->target), 0);
     freeReplyObject(reply);
     return right;
 }
@@ -324,6 +344,7 @@ static bool scan_all(struct replica *r)
             stop(r, "the source does not let us into a database: %s",
                  address_why_not(r->c, selected));
         freeReplyObject(selected);
+        r->dumps_max = 1;
         do
             right = right && scan_part(r, db, cursor);
         while (right && strcmp(cursor, "0") != 0);

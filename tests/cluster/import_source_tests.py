@@ -35,6 +35,22 @@ def an_import_never_writes_to_its_source() -> None:
         assert "the source is the target" in run_import(other_node, "--follow", "--to", url_of(cluster), status=1)
 
 
+def a_scan_does_not_make_its_source_evict() -> None:
+    """Replies count towards maxmemory. Large values: alone in a database, behind one of small values, and among those."""
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *AT_ONCE, "--rdbcompression", "no") as source:
+        cluster.form()
+        cluster.nodes[0].call("FLUSHALL")
+        for db, small, large in ((0, 3000, 0), (1, 0, 150), (2, 600, 150)):
+            source.client.call("SELECT", db)
+            source.client.call("DEBUG", "POPULATE", small, "small", 10)
+            source.client.call("DEBUG", "POPULATE", large, "large", 200000)
+        used = int(told_by(source, "INFO", "memory").split("used_memory:")[1].split()[0])
+        source.client.call("CONFIG", "SET", "maxmemory", used + (12 << 20), "maxmemory-policy", "allkeys-lru")
+        text = run_import(source.url(), "--scan", "--to", url_of(cluster))
+        assert "\nevicted_keys:0\r" in told_by(source, "INFO", "stats")
+        assert all("db %d: %d keys restored" % row in text for row in enumerate((3000, 150, 750))), text
+
+
 def the_default_target_is_not_the_old_server() -> None:
     with Cluster(1) as cluster:
         if not cluster.namespaces:
@@ -374,7 +390,7 @@ def deadlines_of_fields_come_from_a_server_that_runs() -> None:
             wait_until(lambda: node.call(*ask) == source.client.call(*ask), "the deadlines differ")
 
 
-TESTS = [deadlines_of_fields_come_from_a_server_that_runs,
+TESTS = [deadlines_of_fields_come_from_a_server_that_runs, a_scan_does_not_make_its_source_evict,
          long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
          what_stands_between_keys_is_passed_over_by_every_way_in, hashes_with_templates_come_as_plain_ones,
          an_address_means_what_it_says_or_is_refused, a_login_without_a_colon_or_a_password_is_that_of_redis_cli,
