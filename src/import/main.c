@@ -35,7 +35,7 @@ static const char help[] =
     "Passwords that an address does not have are taken from REDISCLI_AUTH (source) and AVOW_AUTH\n"
     "(node). A second run goes on where the first one ended; after commands of an AOF or of\n"
     "--follow it needs an empty cluster. Exit status: 0 all is there, 1 it failed, 2 something\n"
-    "differs, could not be compared, was refused or left out.\n";
+    "differs, could not be compared, was refused, left out or evicted.\n";
 
 struct arguments {
     const char *source, *users;
@@ -154,10 +154,9 @@ static int parse(int argc, char **argv, struct arguments *a)
 }
 
 /* Where the old server runs, the default address is its own. */
-static bool is_meant(const struct arguments *a, const struct target *target, struct error *e)
+static bool is_meant(const struct arguments *a, const struct server_info *target, struct error *e)
 {
-    const struct server_info info = a->has_target ? (struct server_info){0} : target_info(target);
-    return !info.is_known || info.is_avow ||
+    return a->has_target || !target->is_known || target->is_avow ||
            fail(e, STATUS_INVALID, "%s:%d is no node of AvowDB: --to names the one to be filled",
                 a->target.address.host, a->target.address.port) == STATUS_OK;
 }
@@ -171,6 +170,17 @@ static bool copy(const struct arguments *a, struct target *target, struct progre
                              : source_server(&a->server, target, progress, e);
 }
 
+/* A cache takes every key, and gives others up for it. Its count begins anew at a restart. */
+static bool has_kept_all(const struct target *target, const struct server_info *before)
+{
+    const struct server_info now = target_info(target);
+    const bool has_evicted = now.evicted_keys != before->evicted_keys && now.evicted_keys > 0;
+    if (!has_evicted && !now.will_evict)
+        return true;
+    puts("the target has reached its maxmemory, and evicts keys: raise that, and run this again");
+    return false;
+}
+
 static int run(const struct arguments *a, struct users *acl)
 {
     struct error e = {0};
@@ -179,7 +189,10 @@ static int run(const struct arguments *a, struct users *acl)
     if (acl->path != NULL && !users_read(acl, &e))
         return failed(&e);
     struct target *target = target_new(&a->target, &e);
-    if (target == NULL || !is_meant(a, target, &e)) {
+    if (target == NULL)
+        return failed(&e);
+    const struct server_info before = target_info(target);
+    if (!is_meant(a, &before, &e)) {
         target_free(target);
         return failed(&e);
     }
@@ -190,7 +203,9 @@ static int run(const struct arguments *a, struct users *acl)
         e = *target_error(target);
     }
     progress_end(&progress, target_done(target));
-    const bool all_well = target_report(target);
+    bool all_well = target_report(target);
+    if (right && !has_kept_all(target, &before))
+        all_well = false;
     const bool has_replayed = target_has_replayed(target);
     if (right && acl->path != NULL) {
         right = users_send(acl, &a->target.address, &users, &e);

@@ -4,7 +4,22 @@
 
 #include <hiredis/hiredis.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+/* 0 if there is no line that begins so. */
+static uint64_t number_behind(const char *text, const char *begin)
+{
+    const char *line = strstr(text, begin);
+    return line == NULL ? 0 : strtoull(line + strlen(begin), NULL, 10);
+}
+
+static bool will_evict(const char *text)
+{
+    const uint64_t maxmemory = number_behind(text, "\nmaxmemory:");
+    return maxmemory > 0 && number_behind(text, "\nused_memory_dataset:") > maxmemory &&
+           strstr(text, "\nmaxmemory_policy:noeviction") == NULL;
+}
 
 static struct server_info parse(const char *text)
 {
@@ -16,6 +31,8 @@ static struct server_info parse(const char *text)
         .is_loading = strstr(text, "\nloading:1") != NULL,
         .lacks_primary = strstr(text, "\nmaster_link_status:down") != NULL,
         .has_keys = strstr(text, ":keys=") != NULL,
+        .will_evict = will_evict(text),
+        .evicted_keys = number_behind(text, "\nevicted_keys:"),
     };
     const char *id = strstr(text, "\nmaster_replid:");
     if (id != NULL)

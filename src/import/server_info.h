@@ -3,6 +3,8 @@
 #ifndef IMPORT_SERVER_INFO_H
 #define IMPORT_SERVER_INFO_H
 
+#include <stdint.h>
+
 struct redisContext;
 
 /* All zero if it does not say: a user may lack the right, a proxy the command. */
@@ -12,6 +14,8 @@ struct server_info {
     bool is_loading;
     bool lacks_primary; /* a replica whose link is down */
     bool has_keys;
+    bool will_evict;         /* its data is above maxmemory, and its policy gives keys up */
+    uint64_t evicted_keys;   /* since its start */
     char replication_id[41]; /* the same on a primary and its replicas, and on all nodes of ours */
 };
 

@@ -334,7 +334,25 @@ def what_the_target_refuses_is_named_and_comes_with_the_next_run() -> None:
         assert "3 keys restored" in run_import(*words, "--verify", "all")
 
 
-TESTS = [a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
+def a_target_that_evicts_does_not_have_everything() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], "--enable-debug-command", "yes") as source:
+        cluster.form()
+        node = cluster.nodes[0]
+        source.client.call("DEBUG", "POPULATE", 600, "key", 10000)
+        source.client.call("SAVE")
+        log = Path(source.file("log.aof"))
+        log.write_bytes(b"".join(encode(["SET", "key:%d" % i, bytes(10000)]) for i in range(600)))
+        for origin in ([source.file("dump.rdb")], [log], [source.url(), "--scan"]):
+            node.call("FLUSHALL")
+            words = (*origin, "--to", url_of(cluster), "--verify", "none", "--replace")
+            node.call("CONFIG", "SET", "maxmemory", "3mb", "maxmemory-policy", "allkeys-lru")
+            assert "evicts keys" in run_import(*words, status=2)
+            node.call("CONFIG", "SET", "maxmemory", "100mb")
+            assert "evicts" not in run_import(*words) and node.call("DBSIZE") == 600  # earlier evictions do not count
+
+
+TESTS = [a_target_that_evicts_does_not_have_everything,
+         a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
          what_the_target_refuses_is_named_and_comes_with_the_next_run,
          progress_is_of_all_files_of_a_log, a_log_may_end_at_any_byte,
          a_copy_outlasts_a_lost_majority, a_copy_outlasts_a_restart_of_its_node, a_value_that_cannot_be_compared_is_not_called_absent,
