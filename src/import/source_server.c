@@ -1,5 +1,6 @@
 /* source_server.c -- a server that runs: as one of its replicas (PSYNC), or by SCAN and DUMP. */
 
+#include <errno.h>
 #include <hiredis/hiredis.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -17,6 +18,7 @@
 #include "import/source.h"
 
 #define ACK_US 1000000
+#define SIGNAL_AGAIN_US 500000 /* sooner it is the same one: timeout(1) sends each twice */
 #define SCAN_COUNT 1000
 /* Of the DUMPs that are asked for together. The source makes all their replies at once, and counts
  * them towards its maxmemory: it evicts keys for them, or refuses writes. */
@@ -24,10 +26,26 @@
 
 static volatile sig_atomic_t is_asked_to_end;
 
+static void say_in_handler(const char *text)
+{
+    const int cause = errno;
+    (void)!write(STDERR_FILENO, text, strlen(text)); /* there is nobody else to tell */
+    errno = cause;
+}
+
+/* The rest of a copy, or a backlog, may take hours. */
 static void on_signal(int number)
 {
-    (void)number;
-    is_asked_to_end = 1;
+    static uint64_t asked_us;
+    if (!is_asked_to_end) {
+        asked_us = clock_boot_us();
+        is_asked_to_end = 1;
+        say_in_handler("\nending once all that the source has is there; Ctrl-C again breaks off\n");
+    } else if (number == SIGINT && clock_boot_us() - asked_us >= SIGNAL_AGAIN_US) {
+        say_in_handler("\navow-import: broken off: the target lacks a part of the data, and a "
+                       "second run needs an empty cluster\n");
+        _exit(1);
+    }
 }
 
 struct replica {

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import signal
 import socket
@@ -351,7 +352,38 @@ def a_target_that_evicts_does_not_have_everything() -> None:
             assert "evicts" not in run_import(*words) and node.call("DBSIZE") == 600  # earlier evictions do not count
 
 
-TESTS = [a_target_that_evicts_does_not_have_everything,
+def a_second_ctrl_c_breaks_off_what_the_first_would_finish() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], "--repl-diskless-sync-delay", "600") as source:
+        cluster.form()
+        source.client.call("SET", "key", 1)
+        command = [IMPORT, source.url(), "--to", url_of(cluster), "--follow"]
+
+        def interrupt(process: subprocess.Popen[str]) -> None:
+            process.send_signal(signal.SIGINT)
+            assert process.stderr and any("Ctrl-C again" in line for line in process.stderr)
+
+        def has_ended_at_a_signal(process: subprocess.Popen[str]) -> bool:
+            process.send_signal(signal.SIGINT)
+            return process.poll() is not None
+
+        for breaks_off in (True, False):  # while it waits for the copy
+            wait_until(lambda: b"connected_slaves:0" in source.client.call("INFO"), "the last run is still connected")
+            with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
+                try:
+                    wait_until(lambda: b"wait_bgsave" in source.client.call("INFO"), "no copy is asked for")
+                    interrupt(process)
+                    if breaks_off:
+                        wait_until(functools.partial(has_ended_at_a_signal, process), "it goes on")
+                    else:
+                        source.client.call("CONFIG", "SET", "repl-diskless-sync-delay", 0)
+                    told = process.communicate(timeout=60)[1]
+                finally:
+                    process.kill()
+            assert (process.returncode, "broken off" in told) == (int(breaks_off), breaks_off), told
+            assert cluster.nodes[0].call("EXISTS", "key") == int(not breaks_off)
+
+
+TESTS = [a_target_that_evicts_does_not_have_everything, a_second_ctrl_c_breaks_off_what_the_first_would_finish,
          a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
          what_the_target_refuses_is_named_and_comes_with_the_next_run,
          progress_is_of_all_files_of_a_log, a_log_may_end_at_any_byte,
