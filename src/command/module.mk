@@ -5,7 +5,7 @@ libcommand_a_SOURCES = \
 	%D%/scan.c %D%/elements.h %D%/elements.c %D%/distinct.h %D%/distinct.c %D%/glob.h %D%/glob.c \
 	%D%/decimal.h %D%/decimal.c %D%/introspection.c %D%/string.h %D%/string.c %D%/counter.c \
 	%D%/lcs.c %D%/generic.c %D%/expire.c %D%/transaction.c %D%/debug.c %D%/server.c \
-	%D%/connection.c %D%/acl.c %D%/acl_user.h %D%/acl_rules.c \
+	%D%/connection.c %D%/acl.c %D%/acl_user.h %D%/acl_rules.c %D%/foreign.c %D%/foreign.h \
 	%D%/acl_databases.c %D%/acl_describe.c %D%/acl_check.c %D%/acl_table.c %D%/bits.h %D%/bitmap.c %D%/bitfield.c %D%/cluster.c \
 	%D%/raft.c %D%/sentinel.c %D%/geo.c %D%/hash.c %D%/hll.c %D%/list.h %D%/list.c \
 	%D%/list_positions.c %D%/list_fences.c %D%/list_range.c %D%/list_move.c \

@@ -181,6 +181,16 @@ static bool has_kept_all(const struct target *target, const struct server_info *
     return false;
 }
 
+static const char *how_to_go_on(bool is_copied, bool has_replayed)
+{
+    if (is_copied)
+        return "The copy of the data has ended as told above; /dev/null as the source sends the "
+               "users alone.\n";
+    return has_replayed ? "Commands of the source were run, which a second run would repeat: "
+                          "it needs an empty cluster.\n"
+                        : "What is told above is done; run it again to go on.\n";
+}
+
 static int run(const struct arguments *a, struct users *acl)
 {
     struct error e = {0};
@@ -207,6 +217,7 @@ static int run(const struct arguments *a, struct users *acl)
     if (right && !has_kept_all(target, &before))
         all_well = false;
     const bool has_replayed = target_has_replayed(target);
+    const bool is_copied = right;
     if (right && acl->path != NULL) {
         right = users_send(acl, &a->target.address, &users, &e);
         printf("users: %llu\n", (unsigned long long)users);
@@ -214,10 +225,7 @@ static int run(const struct arguments *a, struct users *acl)
     target_free(target);
     if (!right) {
         failed(&e);
-        fputs(has_replayed ? "Commands of the source were run, which a second run would repeat: "
-                             "it needs an empty cluster.\n"
-                           : "What is told above is done; run it again to go on.\n",
-              stderr);
+        fputs(how_to_go_on(is_copied, has_replayed), stderr);
         return 1;
     }
     return all_well ? 0 : 2;

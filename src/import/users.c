@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "base/panic.h"
+#include "command/foreign.h"
 #include "import/input.h"
 #include "import/patience.h"
 
@@ -32,25 +33,64 @@ static bool is_of_user(const char *line, const char *user)
     return strcspn(name, BLANKS) == strlen(user) && strncmp(name, user, strlen(user)) == 0;
 }
 
+struct sending {
+    redisContext *c;
+    const char *user;
+    struct buf left_out; /* rules, each behind a blank */
+};
+
+/* The target may be a later build that has the command, and then a rule against it has to stay.
+ * The first wrong rule is the one that is named, and "?" is wrong, so this changes no user. */
+static bool target_lacks(void *context, struct bytes rule)
+{
+    struct sending *s = context;
+    char *text = memcpy(xcalloc(rule.size + 1, 1), rule.data, rule.size);
+    const char *words[] = {"ACL", "SETUSER", s->user, text, "?"};
+    redisReply *reply = patience_ask(&(struct patience){0}, s->c, ARRAY_COUNT(words), words);
+    const bool lacks = reply != NULL && reply->type == REDIS_REPLY_ERROR &&
+                       strstr(reply->str, "Unknown command or category") != NULL;
+    if (lacks)
+        buf_printf(&s->left_out, " %s", text);
+    freeReplyObject(reply);
+    free(text);
+    return lacks;
+}
+
+/* In place: a word only gets shorter. False: nothing is left of it. */
+static bool strip_word(struct sending *s, char *word)
+{
+    struct buf kept = {0};
+    foreign_strip_rules(bytes_from_string(word), target_lacks, s, &kept);
+    buf_append_u8(&kept, '\0');
+    memcpy(word, buf_data(&kept), kept.size);
+    buf_clear(&kept);
+    return *word != '\0';
+}
+
 /* A line tells all of its user, so one that is there is reset. The server joins the words of a
  * selector. */
 static bool send_user(redisContext *c, struct line line, const char *path, struct error *e)
 {
     char *rest;
     strtok_r(line.text, BLANKS, &rest);
-    const char *name = strtok_r(NULL, BLANKS, &rest);
-    const char *const head[] = {"ACL", "SETUSER", name, "reset"};
+    struct sending s = {.c = c, .user = strtok_r(NULL, BLANKS, &rest)};
+    const char *const head[] = {"ACL", "SETUSER", s.user, "reset"};
     const char **words = xmalloc(sizeof(head) + (strlen(rest) / 2 + 2) * sizeof(*words));
     int count = ARRAY_COUNT(head);
     memcpy(words, head, sizeof(head));
-    while ((words[count] = strtok_r(NULL, BLANKS, &rest)) != NULL)
-        count++;
+    for (char *word; (word = strtok_r(NULL, BLANKS, &rest)) != NULL;)
+        if (strip_word(&s, word))
+            words[count++] = word;
     redisReply *reply = patience_ask(&(struct patience){0}, c, count, words);
     const bool right = reply != NULL && reply->type == REDIS_REPLY_STATUS;
     if (!right)
-        (void)!fail(e, STATUS_INVALID, "%s, line %u, user '%s': %s", path, line.number, name,
+        (void)!fail(e, STATUS_INVALID, "%s, line %u, user '%s': %s", path, line.number, s.user,
                     address_why_not(c, reply));
+    else if (s.left_out.size > 0)
+        fprintf(stderr, "%s, line %u, user '%s': " FOREIGN_LEFT_OUT_TEXT "%.*s\n", path,
+                line.number, s.user, (int)s.left_out.size, (const char *)buf_data(&s.left_out));
     freeReplyObject(reply);
+    buf_clear(&s.left_out);
     free(words);
     return right;
 }

@@ -14,7 +14,8 @@ struct users {
 /* Before the data is sent, which may take hours and not be repeatable. Rules are the target's to
  * judge. The caller clears lines in any case. */
 bool users_read(struct users *users, struct error *e);
-/* Once only. */
+/* Once only. Foreign rules (command/foreign.h) that the target does not know are left out, and
+ * named on stderr. */
 bool users_send(struct users *users, const struct address *to, uint64_t *count, struct error *e);
 
 #endif

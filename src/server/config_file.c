@@ -14,6 +14,7 @@
 #include "base/hostname.h"
 #include "base/panic.h"
 #include "command/acl_user.h"
+#include "command/foreign.h"
 #include "command/settings.h"
 #include "keyspace/keyspace.h"
 #include "kv/disk.h"
@@ -157,6 +158,12 @@ static enum status add_initial(struct config *c, const struct setting *setting, 
 
 /* --- notes ------------------------------------------------------------------------------------ */
 
+static void note(struct config *c, const char *where, struct bytes name, const char *text)
+{
+    buf_printf(&c->notes, "%s: '%.*s' %s\n", where, (int)MIN(name.size, 64),
+               (const char *)name.data, text);
+}
+
 static bool is_default(const struct config *c, const struct config_row *row)
 {
     struct buf canonical = {0};
@@ -171,11 +178,15 @@ static bool is_default(const struct config *c, const struct config_row *row)
 /* --- directives that are no settings ---------------------------------------------------------- */
 
 static enum status rename_command(struct config *c, const struct bytes *words, size_t count,
-                                  struct error *e)
+                                  const char *where, struct error *e)
 {
     const struct command *command = count == 3 ? command_find(words + 1, 1, NULL) : NULL;
     if (count != 3)
         return fail(e, STATUS_INVALID, "rename-command takes a command and its new name, or \"\"");
+    if (foreign_is_command(words[1])) {
+        note(c, where, words[1], "is not renamed: there is no such command here");
+        return STATUS_OK;
+    }
     if (command == NULL)
         return fail(e, STATUS_INVALID, "rename-command: there is no command '%.*s'",
                     (int)MIN(words[1].size, 64), (const char *)words[1].data);
@@ -277,12 +288,6 @@ static const char *refusal_of(struct bytes name)
     return NULL;
 }
 
-static void note(struct config *c, const char *where, struct bytes name, const char *text)
-{
-    buf_printf(&c->notes, "%s: '%.*s' %s\n", where, (int)MIN(name.size, 64),
-               (const char *)name.data, text);
-}
-
 /* Of what is checked, kept, and does nothing: only where somebody chose another value. */
 static void note_idle(struct config *c, const struct config_row *row, const char *where)
 {
@@ -308,9 +313,9 @@ static enum status apply_other(struct config *c, const struct bytes *words, size
     if (bytes_equal_nocase_string(words[0], "include"))
         return include(c, words, count, e);
     if (bytes_equal_nocase_string(words[0], "rename-command"))
-        return rename_command(c, words, count, e);
+        return rename_command(c, words, count, where, e);
     if (bytes_equal_nocase_string(words[0], "user"))
-        return config_add_user(c, words + 1, count - 1, e);
+        return config_add_user(c, words + 1, count - 1, where, e);
     const char *refusal = refusal_of(words[0]);
     if (refusal != NULL)
         return fail(e, STATUS_INVALID, "'%.*s': %s", (int)words[0].size,

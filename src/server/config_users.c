@@ -7,6 +7,7 @@
 
 #include "base/panic.h"
 #include "command/acl_user.h"
+#include "command/foreign.h"
 
 /* NULL: why tells which rule is wrong. */
 static struct acl_user *make_user(const struct bytes *words, size_t count, bool all_channels,
@@ -41,12 +42,10 @@ static struct bytes without_password(struct bytes why)
     return BYTES("a word is no rule, or a wrong password or hash; a password begins with '>'");
 }
 
-enum status config_add_user(struct config *c, const struct bytes *words, size_t count,
+static enum status add_user(struct config *c, const struct bytes *words, size_t count,
                             struct error *e)
 {
     struct buf why = {0};
-    if (count == 0)
-        return fail(e, STATUS_INVALID, "a user lacks its name");
     for (size_t i = 0; i < c->user_count; i++)
         if (bytes_equal(c->users[i]->name, words[0]))
             return fail(e, STATUS_INVALID, "user '%.*s' is there twice",
@@ -68,6 +67,37 @@ enum status config_add_user(struct config *c, const struct bytes *words, size_t 
     return right ? STATUS_OK : STATUS_INVALID;
 }
 
+static bool leave_out(void *names, struct bytes rule)
+{
+    buf_printf(names, " %.*s", (int)rule.size, (const char *)rule.data);
+    return true;
+}
+
+enum status config_add_user(struct config *c, const struct bytes *words, size_t count,
+                            const char *where, struct error *e)
+{
+    if (count == 0)
+        return fail(e, STATUS_INVALID, "a user lacks its name");
+    struct buf kept = {0}, word = {0}, left_out = {0};
+    buf_append_sized(&kept, words[0]);
+    for (size_t i = 1; i < count; i++) {
+        buf_reset(&word);
+        foreign_strip_rules(words[i], leave_out, &left_out, &word);
+        buf_append_sized(&kept, buf_bytes(&word));
+    }
+    struct bytes *known = xcalloc(count, sizeof(*known));
+    const enum status status = add_user(c, known, config_words(buf_bytes(&kept), known, count), e);
+    if (status == STATUS_OK && left_out.size > 0)
+        buf_printf(&c->notes, "%s: user '%.*s': " FOREIGN_LEFT_OUT_TEXT "%.*s\n", where,
+                   (int)MIN(words[0].size, 64), (const char *)words[0].data, (int)left_out.size,
+                   (const char *)buf_data(&left_out));
+    free(known);
+    buf_clear(&kept);
+    buf_clear(&word);
+    buf_clear(&left_out);
+    return status;
+}
+
 /* As config_split(), but a quote is a character like any other. */
 static void split_at_blanks(struct bytes line, struct buf *words, size_t *count)
 {
@@ -84,12 +114,12 @@ static void split_at_blanks(struct bytes line, struct buf *words, size_t *count)
 }
 
 static enum status add_user_of_line(struct config *c, struct bytes words, size_t count,
-                                    struct error *e)
+                                    const char *where, struct error *e)
 {
     struct bytes *word = xcalloc(count + 1, sizeof(*word));
     const bool is_user = config_words(words, word, count) > 0 && bytes_equal(*word, BYTES("user"));
     const enum status status =
-        is_user ? config_add_user(c, word + 1, count - 1, e)
+        is_user ? config_add_user(c, word + 1, count - 1, where, e)
                 : fail(e, STATUS_INVALID, "'user NAME RULE ...' is expected");
     free(word);
     return status;
@@ -103,9 +133,9 @@ enum status config_add_acl_line(struct config *c, struct bytes line, const char 
     struct error why = {0};
     size_t count;
     split_at_blanks(line, &plain, &count);
-    enum status status = add_user_of_line(c, buf_bytes(&plain), count, &why);
+    enum status status = add_user_of_line(c, buf_bytes(&plain), count, where, &why);
     if (status != STATUS_OK && config_split(line, &unquoted, &count))
-        status = add_user_of_line(c, buf_bytes(&unquoted), count, &why);
+        status = add_user_of_line(c, buf_bytes(&unquoted), count, where, &why);
     buf_clear(&plain);
     buf_clear(&unquoted);
     return status == STATUS_OK ? status : fail(e, status, "%s: %s", where, why.text);

@@ -11,9 +11,10 @@
 struct acl;
 struct acl_user;
 
-/* words: NAME RULE ... */
+/* words: NAME RULE ... Rules that only other servers know (command/foreign.h) are left out, with a
+ * note that begins with where. */
 enum status config_add_user(struct config *c, const struct bytes *words, size_t count,
-                            struct error *e);
+                            const char *where, struct error *e);
 /* A line of aclfile, which knows nothing but users. */
 enum status config_add_acl_line(struct config *c, struct bytes line, const char *where,
                                 struct error *e);

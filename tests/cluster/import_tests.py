@@ -441,7 +441,35 @@ def users_of_an_acl_file_have_its_rights_and_no_others() -> None:
         assert "nopass" not in rules["worker"] and "~*" not in rules["worker"], rules
 
 
-TESTS = [users_of_an_acl_file_have_its_rights_and_no_others, a_save_leaves_little_for_one_sync,
+def rules_that_only_the_old_server_knows_are_left_out() -> None:
+    """Every command and category of each source, unless the target has it; a mistake is still refused."""
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        node, users = cluster.nodes[0], os.path.join(cluster.directory, "users.acl")
+
+        def send(line: str, to: str = url_of(cluster), status: int = 0) -> str:
+            with open(users, "w", encoding="ascii") as file:
+                file.write(line)
+            return run_import("/dev/null", "--to", to, "--users", users, status=status)
+
+        text = send("user ann on +get -VADD +@search (+json.set +set ~a -trimslots) (+vsim|key)\n")
+        assert "line 1, user 'ann': left out" in text and ": -VADD +@search +json.set -trimslots +vsim|key\n" in text, text
+        rules = node.call("ACL", "LIST")[0]
+        assert rules.endswith(b" resetchannels -@all +get (~a resetchannels -@all +set) (resetchannels -@all)"), rules
+        text = send("user ann on ~* +@all -vadd -flushal\n", status=1)
+        assert "'-flushal'" in text and "sends the users alone" in text and node.call("ACL", "LIST")[0] == rules, text
+        for program in sources():
+            with Source(program) as source:
+                names = source.client.call("COMMAND", "LIST") + [b"@" + name for name in source.client.call("ACL", "CAT")]
+                line = "user all ~* +@all " + " ".join("-" + name.decode() for name in names)
+                send(line)
+                if b"VADD" in map(bytes.upper, names):
+                    assert "left out" not in send("user bob ~* +@all -vadd", source.url())
+                    assert b"-vadd" in source.client.call("ACL", "LIST")[0]
+
+
+TESTS = [rules_that_only_the_old_server_knows_are_left_out,
+         users_of_an_acl_file_have_its_rights_and_no_others, a_save_leaves_little_for_one_sync,
          a_dump_file_arrives_whole_and_again_changes_nothing, an_append_only_directory_arrives,
          a_server_that_runs_is_followed_until_the_cut_over, a_server_that_forbids_psync_is_scanned,
          damaged_files_are_named_before_a_key_is_sent, a_saved_file_is_loaded_by_redis,

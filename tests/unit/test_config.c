@@ -477,6 +477,47 @@ static void lines_of_an_acl_file_mean_what_they_mean_to_redis(void **state)
     buf_clear(&line);
 }
 
+static void rules_that_only_other_servers_know_are_left_out_and_named(void **state)
+{
+    (void)state;
+    check_user("user ann +@all -VADD -json.set -@search +ft.config|get -get",
+               "ann" FIRST_RULES "+@all -get");
+    check_user("user ann (+vadd +get ~a -@json) +set",
+               "ann" FIRST_RULES "+set (resetchannels %RW~a +get)");
+    check_user("user ann \"(+vadd +get -@json)\" (+vsim)",
+               "ann" FIRST_RULES "(resetchannels +get) (resetchannels)");
+    check_user("user -vadd ~-vadd &(+vadd)", "-vadd" FIRST_RULES "%RW~-vadd &(+vadd)");
+    check_file_error("user ann +@all -vadd -flushal\n",
+                     ":1: user 'ann': Error in ACL SETUSER modifier '-flushal': Unknown command or "
+                     "category name in ACL");
+
+    static const char *const wrong[] = {"-vad",   "-@serch",    "-@vadd",  "-json",     "-json.",
+                                        "-js.set", "-config|vadd", "-vadd)", "(-vadd", "vadd",
+                                        "-json.set,-flushall", "-vadd|a,-flushall"};
+    struct config c;
+    struct error e = {0};
+    config_init(&c);
+    for (size_t i = 0; i < ARRAY_COUNT(wrong); i++) {
+        const struct bytes words[] = {BYTES("ann"), BYTES("-vrem"), bytes_from_string(wrong[i])};
+        if (config_add_user(&c, words, ARRAY_COUNT(words), "here", &e) != STATUS_INVALID)
+            fail_msg("%s", wrong[i]);
+    }
+    const struct bytes line = BYTES("user ann -trimslots \">a -vadd\" \"(+get +@bloom)\"");
+    assert_int_equal(config_add_acl_line(&c, line, "here", &e), STATUS_OK);
+    buf_append_u8(&c.notes, 0);
+    assert_string_equal((const char *)buf_data(&c.notes),
+                        "here: user 'ann': left out, as there is no such command or category "
+                        "here: -trimslots +@bloom\n");
+    config_clear(&c);
+
+    const char *arguments[] = {"--rename-command", "JSON.DEBUG", "x"};
+    assert_int_equal(read_all(&c, &e, 3, arguments), STATUS_OK);
+    assert_int_equal(c.rename_count, 0);
+    buf_append_u8(&c.notes, 0);
+    assert_non_null(strstr((const char *)buf_data(&c.notes), "'JSON.DEBUG' is not renamed"));
+    config_clear(&c);
+}
+
 static void all_mistakes_of_a_file_are_told_at_once(void **state)
 {
     (void)state;
@@ -999,6 +1040,7 @@ int main(void)
         cmocka_unit_test(users_of_files_are_what_a_cluster_begins_with),
         cmocka_unit_test(a_user_of_a_file_gets_no_category_that_it_does_not_name),
         cmocka_unit_test(lines_of_an_acl_file_mean_what_they_mean_to_redis),
+        cmocka_unit_test(rules_that_only_other_servers_know_are_left_out_and_named),
         cmocka_unit_test(all_mistakes_of_a_file_are_told_at_once),
         cmocka_unit_test(files_include_others),
         cmocka_unit_test(percentiles_are_shown_as_they_were_written),
