@@ -139,6 +139,33 @@ def join_needs_no_founder_and_takes_it_back() -> None:
         containers.wait_answer(1, "raft_voters:3", "RAFT", "STATUS")
 
 
+def join_ends_when_a_learner_votes_or_is_a_spare() -> None:
+    """The new node announces a port where nothing listens, so that RAFT ADD leaves it a learner."""
+    with Containers() as containers:
+        containers.serve(1)
+        containers.wait_answer(1, "OK", "SET", "k", "v")
+        containers.count = 2
+        second = containers.serve(2, "--announce-peer-port", str(free_ports(1)[0]))
+        containers.wait_answer(2, "raft_role:waiting", "RAFT", "STATUS")
+        with contextlib.closing(Client(("127.0.0.1", containers.port))) as operator:
+            operator.send("RAFT", "ADD", "127.0.0.2:%d" % (containers.port + 10000))
+            containers.wait_answer(2, "raft_node_id:2", "RAFT", "STATUS")
+        join = containers.start(1, "join")
+        containers.wait_said("join", "127.0.0.2 is a learner")
+        assert join.poll() is None
+        second.terminate()
+        second.wait(30)
+        containers.serve(2)
+        assert join.wait(60) == 0
+        containers.wait_answer(1, "raft_voters:2", "RAFT", "STATUS")
+        containers.count = 3
+        containers.serve(3)
+        containers.wait_answer(3, "raft_role:waiting", "RAFT", "STATUS")
+        containers.wait_answer(1, "OK", "RAFT", "ADD", "127.0.0.3:%d" % (containers.port + 10000), "LEARNER")
+        assert containers.start(1, "join").wait(60) == 0
+        containers.wait_answer(3, "raft_role:learner", "RAFT", "STATUS")
+
+
 def a_founder_whose_first_start_failed_founds_at_the_next() -> None:
     with Containers() as containers:
         os.makedirs(containers.volume(1))
@@ -168,5 +195,6 @@ def a_server_that_does_not_listen_yet_is_healthy() -> None:
 TESTS = [a_cluster_with_users_is_made_larger_by_join,
          join_takes_no_removed_node_for_a_member,
          join_needs_no_founder_and_takes_it_back,
+         join_ends_when_a_learner_votes_or_is_a_spare,
          a_founder_whose_first_start_failed_founds_at_the_next,
          a_server_that_does_not_listen_yet_is_healthy]
