@@ -20,7 +20,8 @@ struct server_options {
 };
 bool source_server(const struct server_options *options, struct target *target,
                    struct progress *progress, struct error *e);
-/* Fails if a slot moves, or a primary is replaced, before all are copied. */
+/* Fails if a slot moves, or a primary is replaced, before all are copied; or if a primary knows
+ * another that the source does not. */
 bool source_cluster(const struct server_options *options, struct target *target,
                     struct progress *progress, struct error *e);
 

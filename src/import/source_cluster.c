@@ -1,7 +1,8 @@
 /* source_cluster.c -- a Redis Cluster: one primary after the other.
  *
  * A key that moves from a primary not yet copied to one that is would be in no copy. So each is
- * asked before the first copy and after the last which slots it has, and since when. */
+ * asked before the first copy and after the last which slots it has, and since when. The
+ * node that names the primaries may not know of one, so each of them is asked for its list, too. */
 
 #include <hiredis/hiredis.h>
 #include <stdio.h>
@@ -13,8 +14,11 @@
 
 #define REFUSE(e, ...) (fail(e, STATUS_INVALID, __VA_ARGS__) == STATUS_OK)
 
+#define SLOT_COUNT 16384
+
 struct primary {
     struct address address;
+    char id[41]; /* empty before Redis 4 */
     long long slots;
     char *claim;
 };
@@ -43,7 +47,7 @@ static redisReply *ask(const struct address *a, const char *command, int type, s
     return reply;
 }
 
-/* first, last, (host, port, ...) of the primary, replicas. No host: that of who was asked. */
+/* first, last, (host, port, id, ...) of the primary, replicas. No host: that of who was asked. */
 static bool add_range(struct cluster *cluster, const struct address *asked, const redisReply *range)
 {
     const redisReply *node = range->elements >= 3 ? range->element[2] : NULL;
@@ -59,6 +63,9 @@ static bool add_range(struct cluster *cluster, const struct address *asked, cons
         i++;
     if (i == cluster->count)
         cluster->primaries[cluster->count++] = (struct primary){.address = address};
+    if (node->elements >= 3 && node->element[2]->type == REDIS_REPLY_STRING)
+        snprintf(cluster->primaries[i].id, sizeof(cluster->primaries[i].id), "%s",
+                 node->element[2]->str);
     cluster->primaries[i].slots += range->element[1]->integer - range->element[0]->integer + 1;
     return true;
 }
@@ -74,6 +81,41 @@ static bool find_primaries(const struct address *a, struct cluster *cluster, str
         right = add_range(cluster, a, reply->element[i]);
     freeReplyObject(reply);
     return right || REFUSE(e, "%s:%d knows no primaries that have slots", a->host, a->port);
+}
+
+/* By its id: nodes may know each other by different addresses. */
+static bool has_primary(const struct cluster *cluster, const struct primary *p)
+{
+    for (size_t i = 0; i < cluster->count; i++)
+        if (strcmp(cluster->primaries[i].id, p->id) == 0)
+            return true;
+    return false;
+}
+
+static bool knows_no_other(const struct primary *p, const struct cluster *cluster, struct error *e)
+{
+    struct cluster view = {0};
+    bool right = find_primaries(&p->address, &view, e);
+    for (size_t i = 0; right && i < view.count; i++)
+        right = has_primary(cluster, &view.primaries[i]) ||
+                REFUSE(e,
+                       "%s:%d knows a primary, %s:%d, that the source does not: keys would be "
+                       "missing (see redis-cli --cluster check)",
+                       p->address.host, p->address.port, view.primaries[i].address.host,
+                       view.primaries[i].address.port);
+    free(view.primaries);
+    return right;
+}
+
+/* A cluster may be run so on purpose (cluster-require-full-coverage no). */
+static void tell_uncovered(const struct cluster *cluster)
+{
+    long long left = SLOT_COUNT;
+    for (size_t i = 0; i < cluster->count; i++)
+        left -= cluster->primaries[i].slots;
+    if (left > 0)
+        fprintf(stderr, "%lld of %d slots have no primary: keys that they had may be missing\n",
+                left, SLOT_COUNT);
 }
 
 /* Of its own line in CLUSTER NODES: "EPOCH connected 0-5460 [93->-ID]". The caller frees it. */
@@ -139,7 +181,10 @@ bool source_cluster(const struct server_options *options, struct target *target,
     struct cluster cluster = {0};
     bool right = find_primaries(&options->address, &cluster, e);
     for (size_t i = 0; right && i < cluster.count; i++)
-        right = take_claim(&cluster.primaries[i], e);
+        right = take_claim(&cluster.primaries[i], e) &&
+                knows_no_other(&cluster.primaries[i], &cluster, e);
+    if (right)
+        tell_uncovered(&cluster);
     for (size_t i = 0; right && i < cluster.count; i++)
         right = copy_primary(&cluster.primaries[i], options, target, progress, e);
     for (size_t i = 0; right && i < cluster.count; i++)

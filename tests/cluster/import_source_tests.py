@@ -7,7 +7,7 @@ import socket
 import struct
 import subprocess
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from unittest import mock
 
@@ -160,6 +160,26 @@ def a_redis_cluster_is_copied_whole_or_that_is_told() -> None:
         assert node.call("MGET", "a", "b") == [None, b"1"]
         run_import(one.url(), "--cluster", *to)
         assert node.call("MGET", "a", "b") == [b"1", b"1"]
+
+
+def a_redis_cluster_is_not_copied_by_a_view_that_lacks_a_primary() -> None:
+    with Cluster(1, namespaces=False) as cluster, redis_cluster(sources()[0]) as (one, two):
+        cluster.form()
+        words = ("--cluster", "--to", url_of(cluster))
+        with Source(sources()[0], *AT_ONCE, "--cluster-enabled", "yes", "--cluster-port", str(bus := free_ports(1)[0])) as three:
+            for node in (one, two):
+                node.client.call("CLUSTER", "DELSLOTS", 16383)
+            three.client.call("CLUSTER", "ADDSLOTS", 16383)
+            for node in (one, two):
+                node.client.call("CLUSTER", "MEET", *three.address, bus)
+            wait_until(lambda: all("slots_assigned:16384" in told_by(node, "CLUSTER", "INFO") for node in (one, two, three)),
+                       "the third primary does not join")
+            assert "no primary" not in run_import(one.url(), *words)
+            third = three.client.call("CLUSTER", "MYID")
+            one.client.call("CLUSTER", "FORGET", third)
+            assert "keys would be missing" in run_import(one.url(), *words, status=1)
+            two.client.call("CLUSTER", "FORGET", third)
+            assert "1 of 16384 slots have no primary" in run_import(one.url(), *words)
 
 
 def long_passwords_are_sent_whole() -> None:
@@ -390,7 +410,7 @@ def deadlines_of_fields_come_from_a_server_that_runs() -> None:
             wait_until(lambda: node.call(*ask) == source.client.call(*ask), "the deadlines differ")
 
 
-TESTS = [deadlines_of_fields_come_from_a_server_that_runs, a_scan_does_not_make_its_source_evict,
+TESTS = [a_redis_cluster_is_not_copied_by_a_view_that_lacks_a_primary, deadlines_of_fields_come_from_a_server_that_runs, a_scan_does_not_make_its_source_evict,
          long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
          what_stands_between_keys_is_passed_over_by_every_way_in, hashes_with_templates_come_as_plain_ones,
          an_address_means_what_it_says_or_is_refused, a_login_without_a_colon_or_a_password_is_that_of_redis_cli,
