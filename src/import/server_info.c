@@ -21,7 +21,7 @@ static bool will_evict(const char *text)
            strstr(text, "\nmaxmemory_policy:noeviction") == NULL;
 }
 
-static struct server_info parse(const char *text)
+struct server_info server_info_parse(const char *text)
 {
     struct server_info info = {
         .is_known = true,
@@ -44,7 +44,7 @@ struct server_info server_info_ask(redisContext *c)
 {
     redisReply *reply = redisCommand(c, "INFO");
     const bool says = reply != NULL && reply->type == REDIS_REPLY_STRING;
-    const struct server_info info = says ? parse(reply->str) : (struct server_info){0};
+    const struct server_info info = says ? server_info_parse(reply->str) : (struct server_info){0};
     freeReplyObject(reply);
     return info;
 }

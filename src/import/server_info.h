@@ -19,6 +19,8 @@ struct server_info {
     char replication_id[41]; /* the same on a primary and its replicas, and on all nodes of ours */
 };
 
+/* Of a reply to INFO, or to a section of it. */
+struct server_info server_info_parse(const char *text);
 /* A broken connection stays so, and is found by its next use. */
 struct server_info server_info_ask(struct redisContext *c);
 

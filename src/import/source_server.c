@@ -82,6 +82,13 @@ static bool is_apart_from_target(struct replica *r, const char *id)
                 "of the cluster that is to be filled");
 }
 
+static void tell_lost_primary(const struct server_info *info)
+{
+    if (info->lacks_primary)
+        fprintf(stderr, "the source is a replica whose link to its primary is down: its data may "
+                        "be old\n");
+}
+
 /* Those that are refused would give nothing, or a part, as if that were all. A replica that has
  * lost its primary may hold all that is left. */
 static bool is_fit(struct replica *r, const struct server_info *info)
@@ -94,9 +101,7 @@ static bool is_fit(struct replica *r, const struct server_info *info)
     if (info->lacks_primary && !info->has_keys)
         return stop(r, "%s", "the source is a replica without keys whose link to its primary is "
                     "down");
-    if (info->lacks_primary)
-        fprintf(stderr, "the source is a replica whose link to its primary is down: its data may "
-                        "be old\n");
+    tell_lost_primary(info);
     if (info->is_in_cluster && !info->is_avow && !r->o->cluster)
         fprintf(stderr, "the source is one node of a Redis Cluster, and has the keys of its own "
                         "slots only: --cluster copies all\n");
@@ -135,7 +140,7 @@ static void acknowledge(struct replica *r)
 }
 
 /* Over a new connection: the source closes one that is idle for its "timeout". */
-static bool source_offset(struct replica *r, uint64_t *offset)
+static bool source_offset(struct replica *r, uint64_t *offset, struct server_info *info)
 {
     redisContext *c = address_connect(&r->o->address, r->e);
     if (c == NULL)
@@ -145,7 +150,9 @@ static bool source_offset(struct replica *r, uint64_t *offset)
                            ? strstr(reply->str, "master_repl_offset:")
                            : NULL;
     const bool right = line != NULL && sscanf(line, "master_repl_offset:%" SCNu64, offset) == 1;
-    if (!right)
+    if (right)
+        *info = server_info_parse(reply->str);
+    else
         stop(r, "the source does not tell its offset: %s", address_why_not(c, reply));
     freeReplyObject(reply);
     redisFree(c);
@@ -225,22 +232,46 @@ static bool ends_by_mark(const struct replica *r)
     return r->is_avow && r->answer.offset != 0;
 }
 
+/* After a failover or a restart the address leads to another server, whose offset says nothing of
+ * this stream, while the old connection may just be silent. */
+static bool tell_end(struct replica *r)
+{
+    struct server_info info;
+    uint64_t there;
+    if (ends_by_mark(r)) {
+        fprintf(stderr, "followed up to where the source was at Ctrl-C\n");
+        return true;
+    }
+    if (!source_offset(r, &there, &info))
+        return false;
+    if (!r->is_avow && *info.replication_id != '\0' &&
+        strcmp(info.replication_id, r->answer.id) != 0)
+        return stop(r, "%s", "another server answers at the address of the source, or it has "
+                    "restarted or failed over: what was written there since is missing");
+    tell_lost_primary(&info);
+    fprintf(stderr, "followed up to offset %" PRIu64 "; the source is at %" PRIu64 "\n",
+            applied(r), there);
+    return true;
+}
+
 /* Until it is asked to end; then to where the source was at that moment. */
 static bool follow(struct replica *r)
 {
     struct buf raw = {0};
     struct patience patience = {0};
-    uint64_t end = UINT64_MAX, there = 0;
+    struct server_info info;
+    uint64_t end = UINT64_MAX;
     bool is_ending = false;
     bool right = target_select(r->target, r->stream_db);
-    fprintf(stderr, "the copy is complete; following what is written (end with Ctrl-C)\n");
+    fprintf(stderr, "the copy is %s; following what is written (end with Ctrl-C)\n",
+            target_has_all(r->target) ? "complete" : "NOT complete, as told above");
     r->heard_us = clock_boot_us();
     while (right && applied(r) < end && !psync_is_mark(buf_bytes(&raw))) {
         acknowledge(r);
         target_keep_replaying(r->target);
         if (is_asked_to_end && !is_ending) {
             is_ending = true;
-            right = ends_by_mark(r) ? psync_ask_mark(r->c, r->e) : source_offset(r, &end);
+            right = ends_by_mark(r) ? psync_ask_mark(r->c, r->e) : source_offset(r, &end, &info);
         }
         right = right && follow_on(r, &patience, &raw);
         if (right && r->in.ahead.size == 0)
@@ -248,12 +279,7 @@ static bool follow(struct replica *r)
         progress_show(r->progress, target_done(r->target), 0);
     }
     buf_clear(&raw);
-    if (right && ends_by_mark(r))
-        fprintf(stderr, "followed up to where the source was at Ctrl-C\n");
-    else if (right && (right = source_offset(r, &there)))
-        fprintf(stderr, "followed up to offset %" PRIu64 "; the source is at %" PRIu64 "\n",
-                applied(r), there);
-    return right && target_finish(r->target);
+    return right && tell_end(r) && target_finish(r->target);
 }
 
 /* --- SCAN and DUMP ---------------------------------------------------------------------------- */

@@ -162,9 +162,16 @@ static void report_db(uint32_t db, const struct db_counts *c, uint64_t restored)
     printf("\n");
 }
 
+bool tally_is_well(const struct tally *t)
+{
+    for (uint32_t db = 0; db < t->db_count; db++)
+        if (t->dbs[db].refused > 0 || t->dbs[db].left_out > 0 || t->dbs[db].there_other > 0)
+            return false;
+    return t->differ == 0 && t->not_compared == 0 && t->libraries_differ == 0;
+}
+
 bool tally_report(const struct tally *t)
 {
-    bool all_well = t->differ == 0 && t->not_compared == 0 && t->libraries_differ == 0;
     for (uint32_t db = 0; db < t->db_count; db++) {
         const struct db_counts *c = &t->dbs[db];
         uint64_t restored = 0;
@@ -173,7 +180,6 @@ bool tally_report(const struct tally *t)
         const uint64_t others = c->there_equal + c->there_other + c->expired;
         if (restored + others + c->refused + c->left_out > 0)
             report_db(db, c, restored);
-        all_well = all_well && c->refused == 0 && c->left_out == 0 && c->there_other == 0;
     }
     if (t->libraries > 0)
         printf("libraries of functions: %" PRIu64 ", %" PRIu64 " differ\n", t->libraries,
@@ -184,5 +190,5 @@ bool tally_report(const struct tally *t)
            t->differ);
     if (t->not_compared > 0)
         printf("could not be compared: %" PRIu64 " values\n", t->not_compared);
-    return all_well;
+    return tally_is_well(t);
 }

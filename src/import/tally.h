@@ -28,6 +28,8 @@ void tally_compared(struct tally *t, const struct rdb_key *key, bool was_there, 
 void tally_not_compared(struct tally *t, const struct rdb_key *key, bool was_there,
                         const char *why);
 
+/* So far nothing differs, is refused or left out. */
+bool tally_is_well(const struct tally *t);
 /* Prints all counts. True: nothing differs, is refused or left out. */
 bool tally_report(const struct tally *t);
 

@@ -765,6 +765,11 @@ uint64_t target_done(const struct target *t)
     return t->done;
 }
 
+bool target_has_all(const struct target *t)
+{
+    return tally_is_well(&t->tally);
+}
+
 bool target_report(const struct target *t)
 {
     return tally_report(&t->tally);

@@ -60,6 +60,8 @@ bool target_replaces(const struct target *t);
 bool target_has_replayed(const struct target *t);
 uint64_t target_done(const struct target *t); /* keys and commands: answered, or in a batch */
 
+/* So far nothing differs, is refused or left out. */
+bool target_has_all(const struct target *t);
 /* Counts for each database and type, and what was compared. True: nothing differs, is refused or
  * left out. */
 bool target_report(const struct target *t);

@@ -182,6 +182,43 @@ def a_redis_cluster_is_not_copied_by_a_view_that_lacks_a_primary() -> None:
             assert "1 of 16384 slots have no primary" in run_import(one.url(), *words)
 
 
+def a_followed_source_that_has_not_all_writes_is_told() -> None:
+    """At the address of the source another server answers, while the old connection is silent; or a replica is cut off."""
+    def end(url: str, cluster: Cluster, meanwhile: Callable[[], object]) -> tuple[int, str]:
+        with subprocess.Popen([IMPORT, url, "--to", url_of(cluster), "--follow"], stdout=subprocess.DEVNULL,
+                              stderr=subprocess.PIPE, text=True) as run:
+            try:
+                assert run.stderr
+                told = next(line for line in run.stderr if "following" in line)
+                meanwhile()
+                run.terminate()
+                told += run.communicate(timeout=60)[1]
+            finally:
+                run.kill()
+        return run.returncode, told
+
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *AT_ONCE) as old, contextlib.ExitStack() as others:
+        cluster.form()
+
+        def replace() -> None:
+            old.client.call("CONFIG", "SET", "port", free_ports(1)[0])  # its connections stay
+            new = Source(sources()[0], port=old.address[1])
+            others.enter_context(new).client.call("SET", "new", 1)
+
+        def cut_off() -> None:
+            old.process.kill()
+            wait_until(lambda: "status:down" in told_by(replica, "INFO"), "the link stays")
+
+        with replica_of(old.address[1]) as replica:
+            wait_until(lambda: "status:up" in told_by(replica, "INFO"), "the replica does not follow")
+            status, told = end(old.url(), cluster, replace)
+            assert status == 1 and "the copy is complete" in told and "another server" in told, told
+            old.client.call("SET", "formed", "in another way")
+            wait_until(lambda: replica.client.call("DBSIZE") == 1, "the replica does not follow")
+            status, told = end(replica.url(), cluster, cut_off)
+            assert status == 2 and "the copy is NOT complete" in told and "its data may be old" in told, told
+
+
 def long_passwords_are_sent_whole() -> None:
     longest_masterauth, token = "p" * 512, "t" * 3000
     with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *AT_ONCE) as source:
@@ -410,7 +447,8 @@ def deadlines_of_fields_come_from_a_server_that_runs() -> None:
             wait_until(lambda: node.call(*ask) == source.client.call(*ask), "the deadlines differ")
 
 
-TESTS = [a_redis_cluster_is_not_copied_by_a_view_that_lacks_a_primary, deadlines_of_fields_come_from_a_server_that_runs, a_scan_does_not_make_its_source_evict,
+TESTS = [a_redis_cluster_is_not_copied_by_a_view_that_lacks_a_primary, a_followed_source_that_has_not_all_writes_is_told,
+         deadlines_of_fields_come_from_a_server_that_runs, a_scan_does_not_make_its_source_evict,
          long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
          what_stands_between_keys_is_passed_over_by_every_way_in, hashes_with_templates_come_as_plain_ones,
          an_address_means_what_it_says_or_is_refused, a_login_without_a_colon_or_a_password_is_that_of_redis_cli,

@@ -30,11 +30,11 @@ class Source:
     Its AOF, if it has one, holds all that it has answered: with the default `appendfsync everysec` it would put
     writes off for up to 2 s while a sync runs."""
 
-    def __init__(self, program: str, *options: str, configuration: str | None = None) -> None:
+    def __init__(self, program: str, *options: str, configuration: str | None = None, port: int = 0) -> None:
         self.directory = tempfile.mkdtemp(prefix="avow-source-")
         with socket.socket() as probe:
             probe.bind(("127.0.0.1", 0))
-            self.address: tuple[str, int] = ("127.0.0.1", probe.getsockname()[1])
+            self.address: tuple[str, int] = ("127.0.0.1", port or probe.getsockname()[1])
         with open(os.path.join(self.directory, "output"), "wb") as output:
             self.process = subprocess.Popen(
                 [program, *([configuration] if configuration else []), "--port", str(self.address[1]), "--bind", "127.0.0.1",
