@@ -368,8 +368,11 @@ static bool scan_libraries(struct replica *r)
     return right;
 }
 
+/* DUMP counts as a use of the key, so a cache would take all its keys for equally hot. Servers
+ * before 7.2 refuse NO-TOUCH. */
 static bool scan_all(struct replica *r)
 {
+    freeReplyObject(redisCommand(r->c, "CLIENT NO-TOUCH ON"));
     redisReply *time = redisCommand(r->c, "PEXPIRETIME x");
     r->has_expiretime = time != NULL && time->type == REDIS_REPLY_INTEGER;
     freeReplyObject(time);

@@ -182,6 +182,20 @@ def a_redis_cluster_is_not_copied_by_a_view_that_lacks_a_primary() -> None:
             assert "1 of 16384 slots have no primary" in run_import(one.url(), *words)
 
 
+def a_scan_leaves_the_order_of_eviction_as_it_is() -> None:
+    for program in sources():
+        with Source(program) as source:
+            try:
+                source.client.call("CLIENT", "NO-TOUCH", "OFF")
+            except ReplyError:
+                continue
+            source.client.call("RESTORE", "cold", 0, sealed(b"\x00\x01v"), "IDLETIME", 5000)
+            with Cluster(1, namespaces=False) as cluster:
+                cluster.form()
+                assert "1 keys restored" in run_import(source.url(), "--scan", "--to", url_of(cluster))
+            assert source.client.call("OBJECT", "IDLETIME", "cold") > 4000
+
+
 def a_followed_source_that_has_not_all_writes_is_told() -> None:
     """At the address of the source another server answers, while the old connection is silent; or a replica is cut off."""
     def end(url: str, cluster: Cluster, meanwhile: Callable[[], object]) -> tuple[int, str]:
@@ -447,7 +461,8 @@ def deadlines_of_fields_come_from_a_server_that_runs() -> None:
             wait_until(lambda: node.call(*ask) == source.client.call(*ask), "the deadlines differ")
 
 
-TESTS = [a_redis_cluster_is_not_copied_by_a_view_that_lacks_a_primary, a_followed_source_that_has_not_all_writes_is_told,
+TESTS = [a_redis_cluster_is_not_copied_by_a_view_that_lacks_a_primary, a_scan_leaves_the_order_of_eviction_as_it_is,
+         a_followed_source_that_has_not_all_writes_is_told,
          deadlines_of_fields_come_from_a_server_that_runs, a_scan_does_not_make_its_source_evict,
          long_passwords_are_sent_whole, an_import_never_writes_to_its_source, the_default_target_is_not_the_old_server,
          what_stands_between_keys_is_passed_over_by_every_way_in, hashes_with_templates_come_as_plain_ones,
