@@ -175,6 +175,15 @@ static bool is_of_redis(const struct file_list *list, struct error *e)
 
 /* --- all -------------------------------------------------------------------------------------- */
 
+/* It may be all that is left of its directory, so it is read. */
+static void tell_if_part(const char *path)
+{
+    static const char *const suffixes[] = {".base.rdb", ".base.aof", ".incr.aof"};
+    for (size_t i = 0; i < ARRAY_COUNT(suffixes); i++)
+        if (string_has_suffix(path, suffixes[i]))
+            fprintf(stderr, "%s is only a part of an AOF: name its directory to copy all\n", path);
+}
+
 static bool find_files(const char *path, struct file_list *list, struct error *e)
 {
     struct input in;
@@ -191,6 +200,7 @@ static bool find_files(const char *path, struct file_list *list, struct error *e
         return find_manifest(path, list, e);
     if (string_has_suffix(path, ".manifest"))
         return read_manifest(path, list, e);
+    tell_if_part(path);
     add_file(list, BYTES(""), path);
     if (S_ISREG(about.st_mode))
         return true;

@@ -221,6 +221,8 @@ static int run(const struct arguments *a, struct users *acl)
     if (right && acl->path != NULL) {
         right = users_send(acl, &a->target.address, &users, &e);
         printf("users: %llu\n", (unsigned long long)users);
+        if (right && users == 0) /* as an export that failed leaves it */
+            fprintf(stderr, "%s names no user: the target may ask for no password\n", acl->path);
     }
     target_free(target);
     if (!right) {

@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from avow import Client, Cluster, encode
+from avow import Client, Cluster, Skipped, encode
 from busy_tests import ENDLESS, SOON, await_busy
 from follow_tests import BACKLOG, wait_until
 from import_tests import IMPORT, LIBRARY, Source, run_import, sources, url_of
@@ -213,6 +213,15 @@ def a_manifest_is_never_guessed() -> None:
         assert "0 keys and commands" in run_import(home / "new.aof", *to)
 
 
+def one_file_of_a_log_is_not_taken_for_all_of_it() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], "--appendonly", "yes") as source:
+        cluster.form()
+        source.client.call("SET", "key", 1)
+        folder, words = Path(source.file("appendonlydir")), ("--to", url_of(cluster), "--replace")
+        parts = [*folder.glob("*.base.rdb"), *folder.glob("*.incr.aof")]
+        assert ["only a part of an AOF" in run_import(path, *words) for path in (*parts, folder)] == [True, True, False]
+
+
 def a_damaged_command_of_an_aof_is_never_run() -> None:
     with Cluster(1) as cluster:
         cluster.form()
@@ -392,4 +401,4 @@ TESTS = [a_target_that_evicts_does_not_have_everything, a_second_ctrl_c_breaks_o
          a_node_may_restart_or_close_connections_while_the_source_is_quiet, failures_and_restarts_are_handled_without_batches_too,
          a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing,
          keys_of_a_refused_database_go_into_no_other, an_import_waits_for_a_busy_script, functions_that_changed_their_library_are_replaced,
-         a_damaged_command_of_an_aof_is_never_run]
+         a_damaged_command_of_an_aof_is_never_run, one_file_of_a_log_is_not_taken_for_all_of_it]

@@ -458,6 +458,7 @@ def rules_that_only_the_old_server_knows_are_left_out() -> None:
         assert rules.endswith(b" resetchannels -@all +get (~a resetchannels -@all +set) (resetchannels -@all)"), rules
         text = send("user ann on ~* +@all -vadd -flushal\n", status=1)
         assert "'-flushal'" in text and "sends the users alone" in text and node.call("ACL", "LIST")[0] == rules, text
+        assert "names no user" in send("")
         for program in sources():
             with Source(program) as source:
                 names = source.client.call("COMMAND", "LIST") + [b"@" + name for name in source.client.call("ACL", "CAT")]
