@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/standard_streams.h"
 #include "import/source.h"
@@ -233,6 +234,20 @@ static int run(const struct arguments *a, struct users *acl)
     return all_well ? 0 : 2;
 }
 
+static void end_as_killed(int number)
+{
+    _exit(128 + number);
+}
+
+/* Process 1, as in a container, gets no signal that it does not handle. */
+static void let_signals_end(void)
+{
+    if (getpid() != 1)
+        return;
+    signal(SIGINT, end_as_killed);
+    signal(SIGTERM, end_as_killed);
+}
+
 int main(int argc, char **argv)
 {
     struct arguments a = {.target.verify = VERIFY_SAMPLE};
@@ -246,6 +261,7 @@ int main(int argc, char **argv)
     }
     standard_streams_fill();
     signal(SIGPIPE, SIG_IGN); /* hiredis writes without MSG_NOSIGNAL */
+    let_signals_end();
     const int mistake = parse(argc, argv, &a);
     struct users acl = {.path = a.users};
     const int status = mistake != 0 ? mistake : run(&a, &acl);

@@ -392,6 +392,25 @@ def a_second_ctrl_c_breaks_off_what_the_first_would_finish() -> None:
             assert cluster.nodes[0].call("EXISTS", "key") == int(not breaks_off)
 
 
+def signals_end_an_import_that_is_process_1() -> None:
+    """As in a container."""
+    alone = ["unshare", "--pid", "--fork", "--kill-child"]
+    if subprocess.run([*alone, "true"], capture_output=True, check=False).returncode != 0:
+        raise Skipped("no namespace of processes")
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        for number in (signal.SIGINT, signal.SIGTERM):
+            with Source(sources()[0], "--repl-diskless-sync-delay", "600") as source, \
+                    subprocess.Popen([*alone, IMPORT, source.url(), "--to", url_of(cluster)]) as parent:
+                try:
+                    wait_until(lambda: b"wait_bgsave" in source.client.call("INFO"), "no copy is asked for")
+                    child = Path("/proc/%d/task/%d/children" % (parent.pid, parent.pid)).read_text()
+                    os.kill(int(child), number)
+                    assert parent.wait(60) == 128 + number
+                finally:
+                    parent.kill()
+
+
 TESTS = [a_target_that_evicts_does_not_have_everything, a_second_ctrl_c_breaks_off_what_the_first_would_finish,
          a_pipe_is_read_whole_or_named, a_manifest_is_never_guessed, a_wrong_file_of_users_is_named_before_a_key_is_sent,
          what_the_target_refuses_is_named_and_comes_with_the_next_run,
@@ -401,4 +420,5 @@ TESTS = [a_target_that_evicts_does_not_have_everything, a_second_ctrl_c_breaks_o
          a_node_may_restart_or_close_connections_while_the_source_is_quiet, failures_and_restarts_are_handled_without_batches_too,
          a_key_that_ends_while_it_is_scanned_does_not_live_for_ever, functions_that_a_source_does_not_show_are_told_as_missing,
          keys_of_a_refused_database_go_into_no_other, an_import_waits_for_a_busy_script, functions_that_changed_their_library_are_replaced,
-         a_damaged_command_of_an_aof_is_never_run, one_file_of_a_log_is_not_taken_for_all_of_it]
+         a_damaged_command_of_an_aof_is_never_run, one_file_of_a_log_is_not_taken_for_all_of_it,
+         signals_end_an_import_that_is_process_1]
