@@ -220,16 +220,14 @@ void conn_push(struct conn *c, struct bytes bytes)
 
 void conn_push_shared(struct conn *c, struct bytes head, struct shared_text *text)
 {
-    const struct bytes body = shared_text_bytes(text), tail = BYTES("\r\n");
-    if (c->state == CONN_CLOSED || !conn_admit_push(c, head.size + body.size + tail.size))
+    const struct bytes body = shared_text_bytes(text);
+    if (c->state == CONN_CLOSED || !conn_admit_push(c, head.size + body.size))
         return;
     slots_add_push(c, head);
-    if (slots_hold_push(c)) {
+    if (slots_hold_push(c))
         slots_add_push(c, body);
-        slots_add_push(c, tail);
-    } else {
-        shared_output_append(c, text, tail);
-    }
+    else
+        shared_output_append(c, text);
     conn_socket_pushed(c);
     conn_note_output(c);
 }

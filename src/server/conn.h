@@ -109,7 +109,7 @@ struct conn {
     char address[CONN_ADDRESS_MAX], local_address[CONN_ADDRESS_MAX];
 
     struct buf in, out;
-    struct shared_output shared; /* large messages within out */
+    struct shared_output shared; /* large texts within out */
     struct slot *replying; /* was begun and is not complete; NULL: none */
     struct slot *pushed;   /* the last one that has pushes; NULL: none */
     struct buf postponed; /* the requests of such slots, encoded, oldest first */
@@ -188,7 +188,7 @@ void conn_make_ready(struct conn *c);
 /* Bytes that are no reply (MONITOR, messages, invalidations): at once, or behind the reply that is
  * being made for it. */
 void conn_push(struct conn *c, struct bytes bytes);
-/* The same for head, which ends with the header of a bulk string, and that string's text. */
+/* The same for head and then text. */
 void conn_push_shared(struct conn *c, struct bytes head, struct shared_text *text);
 void conn_forget_listening(struct conn *c); /* subscriptions, tracking, MONITOR */
 /* Whose output-buffer limit is its; what CLIENT LIST calls its type. */

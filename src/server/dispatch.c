@@ -659,8 +659,7 @@ static void show(const struct incoming *in)
     struct buf line = {0};
     monitor_line(s, &line, &(struct monitored){in->conn->session.db, in->conn->address,
                                                shown_args(in), in->arg_count});
-    monitor_send(s, buf_bytes(&line));
-    buf_clear(&line);
+    monitor_send(s, &line);
 }
 
 /* rename-command: what the client calls otherwise is told by its own name from here on. */

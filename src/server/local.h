@@ -33,7 +33,7 @@ struct monitored {
     uint32_t count;
 };
 void monitor_line(const struct server *s, struct buf *to, const struct monitored *m);
-void monitor_send(struct server *s, struct bytes lines); /* to those that watch */
+void monitor_send(struct server *s, struct buf *lines); /* to those that watch; clears lines */
 
 /* The reply to CONFIG SET's replicated part was made: ok = the log has taken it. */
 void config_set_finish(struct slot *slot, bool ok);

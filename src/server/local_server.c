@@ -247,12 +247,30 @@ void monitor_line(const struct server *s, struct buf *to, const struct monitored
     buf_append_string(to, "\r\n");
 }
 
-void monitor_send(struct server *s, struct bytes lines)
+static uint64_t monitor_count(const struct server *s)
+{
+    uint64_t count = 0;
+    const struct queue_node *node = queue_first(&s->monitors);
+    for (; node != NULL; node = queue_next(&s->monitors, node))
+        count++;
+    return count;
+}
+
+void monitor_send(struct server *s, struct buf *lines)
 {
     server_acl_silence(s);
+    struct shared_text *shared =
+        shared_text_pays(lines->size, monitor_count(s)) ? shared_text_new(s, lines) : NULL;
     struct queue_node *node = queue_first(&s->monitors);
-    for (; node != NULL; node = queue_next(&s->monitors, node))
-        conn_push(container_of(node, struct conn, monitor_node), lines);
+    for (; node != NULL; node = queue_next(&s->monitors, node)) {
+        struct conn *c = container_of(node, struct conn, monitor_node);
+        if (shared != NULL)
+            conn_push_shared(c, BYTES_NONE, shared);
+        else
+            conn_push(c, buf_bytes(lines));
+    }
+    shared_text_unref(s, shared);
+    buf_clear(lines);
 }
 
 /* --- MODULE ----------------------------------------------------------------------------------- */

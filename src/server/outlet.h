@@ -5,8 +5,8 @@
  * of them hold is above OUTLET_BYTES_MAX, who has more than CONN_READ_SIZE unsent is asked nothing
  * more, and who has taken none of it for a while is closed. Requests that were taken before are
  * still answered, until all but the one that holds most hold OUTLET_BYTES_HARD: then that one is
- * closed. So memory is bounded by as much, one client's replies, and those of one turn. A message
- * that subscribers share counts once (shared_output.h). */
+ * closed. So memory is bounded by as much, one client's replies, and those of one turn. A text
+ * that connections share counts once (shared_output.h). */
 
 #ifndef SERVER_OUTLET_H
 #define SERVER_OUTLET_H

@@ -8,11 +8,6 @@
 #include "server/sentinel_open.h"
 #include "server/server.h"
 
-/* A shared text costs each subscriber two more writes: it is for messages whose copies would take
- * much memory. Of smaller ones, 10,000 copies stay below OUTLET_BYTES_HARD. */
-#define SHARED_TEXT_BYTES_MIN ((size_t)64 << 10)
-#define SHARED_COPIES_BYTES_MIN ((uint64_t)4 << 20)
-
 struct teller {
     struct queue_node in_tellers;
     struct queue counts; /* struct remote_count */
@@ -349,7 +344,14 @@ size_t pubsub_forget_some(struct conn *c, size_t max)
 
 static const char *const message_words[TOPIC_KINDS] = {"message", "pmessage", "smessage"};
 
-/* With is_shared it ends where the bytes of the text would begin. */
+/* The end of a message, which is the same for all subscribers. */
+static void write_body(struct buf *to, const struct message *m)
+{
+    resp_bulk(to, m->channel);
+    resp_bulk(to, m->text);
+}
+
+/* With is_shared it lacks its body. */
 static void write_message(struct buf *to, enum resp_protocol p, const struct topic *t,
                           const struct message *m, bool is_shared)
 {
@@ -358,11 +360,8 @@ static void write_message(struct buf *to, enum resp_protocol p, const struct top
     resp_bulk(to, bytes_from_string(message_words[t->kind]));
     if (by_pattern)
         resp_bulk(to, topic_name(t));
-    resp_bulk(to, m->channel);
-    if (is_shared)
-        buf_printf(to, "$%zu\r\n", m->text.size);
-    else
-        resp_bulk(to, m->text);
+    if (!is_shared)
+        write_body(to, m);
 }
 
 enum reach { REACH_ALL, REACH_PLAIN, REACH_TLS };
@@ -428,10 +427,9 @@ static uint64_t deliver_tls(struct pubsub *p, const struct topic *t, const struc
 
 static bool is_worth_sharing(const struct server *s, const struct message *m)
 {
-    if (m->text.size < SHARED_TEXT_BYTES_MIN)
-        return false;
-    const uint64_t receivers = pubsub_local_receivers(s, m);
-    return receivers > 1 && receivers * m->text.size >= SHARED_COPIES_BYTES_MIN;
+    const size_t size = m->channel.size + m->text.size; /* an event's channel may have the key */
+    return shared_text_pays(size, s->pubsub.subscriptions) &&
+           shared_text_pays(size, pubsub_local_receivers(s, m));
 }
 
 uint64_t pubsub_deliver(struct server *s, const struct message *m)
@@ -442,7 +440,9 @@ uint64_t pubsub_deliver(struct server *s, const struct message *m)
         return 0;
     if (!is_worth_sharing(s, m))
         return for_topics(p, m, deliver_all);
-    p->shared = shared_text_new(s, m->text);
+    struct buf body = {0};
+    write_body(&body, m);
+    p->shared = shared_text_new(s, &body);
     const uint64_t receivers = for_topics(p, m, deliver_all);
     shared_text_unref(s, p->shared);
     p->shared = NULL;

@@ -78,7 +78,7 @@ struct pubsub {
     uint64_t probe_us;            /* when the next probe for lost frames is due */
     struct pubsub_node nodes[PUBSUB_NODES_MAX];
     struct buf message[2], scratch; /* RESP2 and RESP3 of what is delivered */
-    struct shared_text *shared;     /* its text, which those then lack; NULL: they have it */
+    struct shared_text *shared;     /* its channel and text, which those then lack; or NULL */
     uint64_t published, relayed, lost; /* messages of ours; of others; notes of loss */
 };
 

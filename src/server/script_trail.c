@@ -31,7 +31,7 @@ void script_trail_tell(struct server *s, const struct conn *client)
         }
     }
     if (t->lines.size > 0)
-        monitor_send(s, buf_bytes(&t->lines));
+        monitor_send(s, &t->lines);
     clear(t);
 }
 

@@ -9,6 +9,11 @@
 #include "server/outlet.h"
 #include "server/server.h"
 
+/* A shared text costs each connection two more writes: it is for those whose copies would take much
+ * memory. Of smaller ones, 10,000 copies stay below OUTLET_BYTES_HARD. */
+#define TEXT_BYTES_MIN ((size_t)64 << 10)
+#define COPIES_BYTES_MIN ((uint64_t)4 << 20)
+
 struct shared_text {
     size_t references;
     struct buf bytes;
@@ -21,12 +26,18 @@ struct splice {
     struct bytes unsent; /* of text */
 };
 
-struct shared_text *shared_text_new(struct server *s, struct bytes text)
+bool shared_text_pays(size_t size, uint64_t receivers)
 {
+    return size >= TEXT_BYTES_MIN && receivers > 1 && receivers * size >= COPIES_BYTES_MIN;
+}
+
+struct shared_text *shared_text_new(struct server *s, struct buf *text)
+{
+    CHECK(text->size > 0);
     struct shared_text *shared = xmalloc(sizeof(*shared));
     *shared = (struct shared_text){.references = 1};
-    buf_append_bytes(&shared->bytes, text);
-    s->unsent_bytes += text.size;
+    buf_take(&shared->bytes, text);
+    s->unsent_bytes += shared->bytes.size;
     return shared;
 }
 
@@ -35,26 +46,36 @@ struct bytes shared_text_bytes(const struct shared_text *text)
     return buf_bytes(&text->bytes);
 }
 
+void shared_text_ref(struct shared_text *text)
+{
+    text->references++;
+}
+
+bool shared_text_has_one_reference(const struct shared_text *text)
+{
+    return text->references == 1;
+}
+
 void shared_text_unref(struct server *s, struct shared_text *text)
 {
-    if (--text->references > 0)
+    if (text == NULL || --text->references > 0)
         return;
     s->unsent_bytes -= text->bytes.size;
     outlet_free(s, &text->bytes);
     free(text);
 }
 
-void shared_output_append(struct conn *c, struct shared_text *text, struct bytes tail)
+void shared_output_append(struct conn *c, struct shared_text *text)
 {
-    CHECK(tail.size > 0);
+    const struct bytes all = shared_text_bytes(text);
     struct shared_output *shared = &c->shared;
     struct splice *splice = xmalloc(sizeof(*splice));
     *splice = (struct splice){
         .before_bytes = c->out.size - shared->before_bytes,
         .text = text,
-        .unsent = shared_text_bytes(text),
+        .unsent = bytes_of(all.data, all.size - 1),
     };
-    text->references++;
+    shared_text_ref(text);
     if (shared->last != NULL)
         shared->last->next = splice;
     else
@@ -62,7 +83,7 @@ void shared_output_append(struct conn *c, struct shared_text *text, struct bytes
     shared->last = splice;
     shared->before_bytes = c->out.size;
     shared->unsent_bytes += splice->unsent.size;
-    buf_append_bytes(&c->out, tail);
+    buf_append_bytes(&c->out, bytes_from(all, all.size - 1)); /* invariant 1 */
 }
 
 static void end_first_splice(struct conn *c)

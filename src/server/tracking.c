@@ -307,8 +307,26 @@ void tracking_begins(const struct exec *x)
 
 /* --- telling ---------------------------------------------------------------------------------- */
 
-/* c (or to whom it redirects) is told; value: an array of keys or a null, as RESP. */
-static void tell(struct conn *c, struct bytes value)
+/* What one client or many are told: an array of keys or a null, as RESP. */
+struct notice {
+    struct buf bytes;
+    struct shared_text *shared; /* not NULL: it has the bytes */
+};
+
+static void notice_share(struct server *s, struct notice *n, uint64_t receivers)
+{
+    if (shared_text_pays(n->bytes.size, receivers))
+        n->shared = shared_text_new(s, &n->bytes);
+}
+
+static void notice_clear(struct server *s, struct notice *n)
+{
+    buf_clear(&n->bytes);
+    shared_text_unref(s, n->shared);
+}
+
+/* c (or to whom it redirects) is told. */
+static void tell(struct conn *c, const struct notice *notice)
 {
     struct server *s = c->server;
     struct conn *to = c;
@@ -323,21 +341,24 @@ static void tell(struct conn *c, struct bytes value)
                 resp_bulk(&message, BYTES("tracking-redir-broken"));
                 resp_int64(&message, (int64_t)c->tracker.redirect);
             }
-            value = BYTES_NONE;
+            notice = NULL;
         }
     }
-    if (value.size > 0 && to->session.protocol == RESP3) {
+    if (notice != NULL && to->session.protocol == RESP3) {
         resp_push(&message, RESP3, 2);
         resp_bulk(&message, BYTES("invalidate"));
-    } else if (value.size > 0 && to != c && pubsub_is_subscriber(to)) {
+    } else if (notice != NULL && to != c && pubsub_is_subscriber(to)) {
         resp_push(&message, RESP2, 3);
         resp_bulk(&message, BYTES("message"));
         resp_bulk(&message, BYTES("__redis__:invalidate"));
     } else {
-        value = BYTES_NONE; /* RESP2 has no pushes */
+        notice = NULL; /* RESP2 has no pushes */
     }
-    buf_append_bytes(&message, value);
-    if (message.size > 0)
+    if (notice != NULL)
+        buf_append_bytes(&message, buf_bytes(&notice->bytes));
+    if (notice != NULL && notice->shared != NULL)
+        conn_push_shared(to, buf_bytes(&message), notice->shared);
+    else if (message.size > 0)
         conn_push(to, buf_bytes(&message));
     buf_clear(&message);
 }
@@ -345,17 +366,18 @@ static void tell(struct conn *c, struct bytes value)
 /* Tells all who may hold the key; by: who changed it. */
 static void invalidate(struct server *s, struct tracked_key *key, const struct conn *by)
 {
-    struct buf value = {0};
-    resp_array(&value, 1);
-    resp_bulk(&value, bytes_of(key->name, key->size));
+    struct notice notice = {0};
+    resp_array(&notice.bytes, 1);
+    resp_bulk(&notice.bytes, bytes_of(key->name, key->size));
+    notice_share(s, &notice, key->count);
     for (uint32_t i = 0; i < key->count; i++) {
         struct conn *c = conn_by_id(s, key->ids[i]);
         if (c == NULL || !c->tracker.is_on || c->tracker.is_bcast ||
             (c->tracker.is_noloop && c == by))
             continue;
-        tell(c, buf_bytes(&value));
+        tell(c, &notice);
     }
-    buf_clear(&value);
+    notice_clear(s, &notice);
     key_free(&s->tracking, key);
 }
 
@@ -396,10 +418,10 @@ static void tell_of_all_keys(struct conn *c)
 {
     const struct conn *to =
         c->tracker.redirect == 0 ? c : conn_by_id(c->server, c->tracker.redirect);
-    struct buf null = {0};
-    resp_null(&null, to != NULL && to->session.protocol == RESP3 ? RESP3 : RESP2);
-    tell(c, buf_bytes(&null));
-    buf_clear(&null);
+    struct notice null = {0};
+    resp_null(&null.bytes, to != NULL && to->session.protocol == RESP3 ? RESP3 : RESP2);
+    tell(c, &null);
+    notice_clear(c->server, &null);
 }
 
 void tracking_read(struct conn *c, const struct bytes *key)
@@ -439,20 +461,44 @@ static size_t write_changed(const struct prefix *p, uint64_t not_by, struct buf 
     return count;
 }
 
-static void tell_prefix(struct prefix *p)
+static uint64_t use_count(const struct prefix *p)
 {
-    struct buf all = {0}, others = {0};
-    write_changed(p, 0, &all);
+    uint64_t count = 0;
+    const struct queue_node *node = queue_first(&p->uses);
+    for (; node != NULL; node = queue_next(&p->uses, node))
+        count++;
+    return count;
+}
+
+/* Only these need a list of their own with NOLOOP. */
+static void mark_changers(struct server *s, const struct prefix *p)
+{
+    s->tracking.round++;
+    const struct dict_node *node = dict_first(&p->changed);
+    for (; node != NULL; node = dict_next(&p->changed, node)) {
+        const uint64_t by = container_of(node, struct changed_key, node)->by;
+        struct conn *c = by == 0 ? NULL : conn_by_id(s, by);
+        if (c != NULL)
+            c->tracker.changed_round = s->tracking.round;
+    }
+}
+
+static void tell_prefix(struct server *s, struct prefix *p)
+{
+    struct notice all = {0}, others = {0};
+    write_changed(p, 0, &all.bytes);
+    notice_share(s, &all, use_count(p));
+    mark_changers(s, p);
     const struct queue_node *node = queue_first(&p->uses);
     for (; node != NULL; node = queue_next(&p->uses, node)) {
         struct conn *c = container_of(node, struct prefix_use, in_prefix)->conn;
-        if (!c->tracker.is_noloop)
-            tell(c, buf_bytes(&all));
-        else if (write_changed(p, c->id, &others) > 0)
-            tell(c, buf_bytes(&others));
+        if (!c->tracker.is_noloop || c->tracker.changed_round != s->tracking.round)
+            tell(c, &all);
+        else if (write_changed(p, c->id, &others.bytes) > 0)
+            tell(c, &others);
     }
-    buf_clear(&all);
-    buf_clear(&others);
+    notice_clear(s, &all);
+    notice_clear(s, &others);
     forget_changed(p);
 }
 
@@ -474,7 +520,7 @@ void tracking_turn(struct server *s)
     limit_keys(s);
     struct queue_node *node;
     while ((node = queue_first(&s->tracking.due)) != NULL)
-        tell_prefix(container_of(node, struct prefix, in_due));
+        tell_prefix(s, container_of(node, struct prefix, in_due));
 }
 
 /* Once is enough, until a client reads again. */

@@ -30,6 +30,7 @@ struct tracking {
     struct prefix_index prefixes; /* struct prefix */
     struct queue due;             /* those under which keys were changed in this turn */
     uint64_t prefix_count, clients;
+    uint64_t round;      /* counts the tellings of a prefix's changed keys */
     uint64_t current_us; /* when the node was last current; 0: all was invalidated since */
 };
 
@@ -39,6 +40,7 @@ struct tracker {
     bool is_broken;         /* it redirects to a client that is gone */
     bool caching;           /* CLIENT CACHING: of the next command */
     uint64_t redirect;      /* id; 0 = to itself */
+    uint64_t changed_round; /* the last round with a key that this client alone changed */
     struct queue prefixes;  /* struct prefix_use */
     size_t prefix_bytes;    /* of them and their texts */
 };

@@ -1,0 +1,108 @@
+"""fanout_tests.py -- one large request whose words go to many connections is held once, and each gets every byte."""
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+from collections.abc import Iterator
+
+from avow import Client, Cluster, Node, encode
+
+RECEIVERS = 24
+SIZE = 8 << 20  # more than a socket takes at once
+
+
+def large() -> bytes:
+    return os.urandom(SIZE // 2).hex().encode()
+
+
+@contextlib.contextmanager
+def receivers_of(node: Node) -> Iterator[list[Client]]:
+    with contextlib.ExitStack() as stack:
+        receivers = [stack.enter_context(contextlib.closing(Client(node.address))) for _ in range(RECEIVERS)]
+        for receiver in receivers:
+            receiver.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+        yield receivers
+
+
+def read_through(client: Client, end: bytes) -> bytes:
+    """All that comes, until it ends so."""
+    got, client.buffer = client.buffer, bytearray()
+    while not got.endswith(end):
+        data = client.socket.recv(1 << 20)
+        assert data, "closed by the server"
+        got += data
+    return bytes(got)
+
+
+def speak_resp3(client: Client, *words: object) -> None:
+    client.socket.sendall(encode(["HELLO", 3]) + encode(words) + encode(["ECHO", "ready"]))
+    read_through(client, b"ready\r\n")
+
+
+def used_memory(node: Node) -> int:
+    return int(node.info("memory")["used_memory"])
+
+
+def write_without_copies(node: Node, *words: object) -> None:
+    """The request, the log and the stores take some copies of their own."""
+    before = used_memory(node)
+    node.call(*words)
+    assert used_memory(node) - before < RECEIVERS * SIZE * 2 // 3
+
+
+def invalidation(*keys: bytes) -> bytes:
+    return b">2\r\n$10\r\ninvalidate\r\n" + encode(keys)
+
+
+def monitors_share_a_large_line() -> None:
+    with Cluster(1, namespaces=False, steady_disk=True) as cluster:
+        cluster.form()
+        node, value = cluster.nodes[0], large()
+        with receivers_of(node) as monitors:
+            for monitor in monitors:
+                monitor.call("MONITOR")
+            write_without_copies(node, "SET", "key", value)
+            node.call("ECHO", "end")
+            for monitor in monitors:
+                lines = [line.partition(b"] ")[2] for line in read_through(monitor, b'"end"\r\n').split(b"\r\n")]
+                assert [line for line in lines if b"INFO" not in line] == [b'"SET" "key" "%s"' % value, b'"ECHO" "end"', b""]
+
+
+def subscribers_share_the_event_of_a_large_key() -> None:
+    with Cluster(1, namespaces=False, steady_disk=True, options=["--notify-keyspace-events", "K$"]) as cluster:
+        cluster.form()
+        node, key = cluster.nodes[0], large()
+        wanted = encode(["pmessage", "__keyspace*", b"__keyspace@0__:" + key, "set"])
+        with receivers_of(node) as subscribers:
+            for subscriber in subscribers:
+                subscriber.call("PSUBSCRIBE", "__keyspace*")
+            write_without_copies(node, "SET", key, 1)
+            for subscriber in subscribers:
+                assert read_through(subscriber, b"set\r\n") == wanted
+
+
+def trackers_share_a_large_invalidation() -> None:
+    """Those that have read the key, then those of a prefix; the one that writes is not told, by its wish."""
+    with Cluster(1, namespaces=False, steady_disk=True) as cluster:
+        cluster.form()
+        node, key = cluster.nodes[0], large() + b"."
+        with receivers_of(node) as trackers:
+            for tracker in trackers:
+                speak_resp3(tracker, "CLIENT", "TRACKING", "ON")
+                assert tracker.call("EXISTS", key) == 0
+            write_without_copies(node, "SET", key, 1)
+            for tracker in trackers:
+                assert read_through(tracker, b".\r\n") == invalidation(key)
+        with receivers_of(node) as trackers:
+            for tracker in trackers:
+                speak_resp3(tracker, "CLIENT", "TRACKING", "ON", "BCAST", "NOLOOP")
+            write_without_copies(node, "SET", key, 2)
+            for tracker in trackers:
+                assert read_through(tracker, b".\r\n") == invalidation(key)
+            assert trackers[0].call("DEL", key) == 1
+            assert trackers[0].call("PING") == b"PONG"
+            assert read_through(trackers[1], b".\r\n") == invalidation(key)
+
+
+TESTS = [monitors_share_a_large_line, subscribers_share_the_event_of_a_large_key, trackers_share_a_large_invalidation]
