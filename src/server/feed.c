@@ -35,7 +35,8 @@ struct feed {
     struct dict keys;       /* changed, and not sent since */
     struct queue fetched, unfetched; /* the same, oldest first */
     size_t keys_bytes;
-    struct buf patches;     /* { applied index before it:8 db:1 size:4 commands }, oldest first */
+    struct buf patches;     /* { struct patch_head, commands unless shared }, oldest first */
+    size_t shared_bytes;    /* of the shared ones */
     uint64_t file_index;    /* applied index of the file */
     size_t multi_bytes;     /* of the transaction that is open; 0: none is */
     bool flushed[DATABASES_MAX];
@@ -43,6 +44,7 @@ struct feed {
     bool has_selected, wants_mark;
     uint32_t db;
     struct buf functions;   /* the row that tells of all libraries, as it was sent */
+    struct buf command;     /* for one key, while it is made */
     uint64_t installs;      /* of snapshots: their changes are told to nobody */
     uint64_t next_us, sign_us;
     uint64_t safe, heard_us; /* the offset that the replica has acknowledged, and when */
@@ -55,27 +57,130 @@ struct changed_key {
     uint8_t name[]; /* db:1 key */
 };
 
+struct [[gnu::packed]] patch_head {
+    uint64_t index;             /* applied before it */
+    struct shared_text *shared; /* holds a reference; NULL: size bytes follow */
+    uint32_t size;
+    uint8_t db;
+};
+
+/* The command that sets a large key to the value that it has now. */
+struct feed_value {
+    struct feed_value *next;
+    struct shared_text *command;
+    struct buf name; /* db:1 key */
+};
+
 static struct bytes name_of(const struct dict_node *node)
 {
     const struct changed_key *key = container_of(node, struct changed_key, node);
     return bytes_of(key->name, key->size);
 }
 
+/* --- values that replicas share --------------------------------------------------------------- */
+
+/* The link that leads to the value of name; or the last one, which is NULL. A feed sends one large
+ * value at a time, so the list is about as long as that of the feeds at most. */
+static struct feed_value **value_link(struct server *s, struct bytes name)
+{
+    struct feed_value **link = &s->feed_values;
+    while (*link != NULL && !bytes_equal(buf_bytes(&(*link)->name), name))
+        link = &(*link)->next;
+    return link;
+}
+
+static void drop_value(struct server *s, struct feed_value **link)
+{
+    struct feed_value *value = *link;
+    if (value == NULL)
+        return;
+    *link = value->next;
+    shared_text_unref(s, value->command);
+    buf_clear(&value->name);
+    free(value);
+}
+
+static void drop_values(struct server *s)
+{
+    while (s->feed_values != NULL)
+        drop_value(s, &s->feed_values);
+}
+
+static void drop_sent_values(struct server *s)
+{
+    for (struct feed_value **link = &s->feed_values; *link != NULL;) {
+        if (shared_text_has_one_reference((*link)->command))
+            drop_value(s, link);
+        else
+            link = &(*link)->next;
+    }
+}
+
+/* Takes the memory of command. */
+static struct feed_value *add_value(struct server *s, struct bytes name, struct buf *command)
+{
+    struct feed_value *value = xmalloc(sizeof(*value));
+    *value = (struct feed_value){.next = s->feed_values, .command = shared_text_new(s, command)};
+    buf_append_bytes(&value->name, name);
+    s->feed_values = value;
+    return value;
+}
+
 /* --- what changes ----------------------------------------------------------------------------- */
 
-static bool keep_patch(struct feed *f, const struct key_change *change)
+/* NULL: each feed is to keep a copy. */
+static struct shared_text *share_patch(struct server *s, const struct bytes *patch)
 {
-    if (change->patch == NULL || f->patches.size + change->patch->size > PATCHES_BYTES_MAX)
+    const bool are_several = queue_next(&s->feeds, queue_first(&s->feeds)) != NULL;
+    if (patch == NULL || patch->size < UNSENT_MAX || patch->size > PATCHES_BYTES_MAX ||
+        !are_several)
+        return NULL;
+    struct buf copy = {0};
+    buf_append_bytes(&copy, *patch);
+    return shared_text_new(s, &copy);
+}
+
+static bool keep_patch(struct feed *f, const struct key_change *change, struct shared_text *shared)
+{
+    if (change->patch == NULL ||
+        f->patches.size + f->shared_bytes + change->patch->size > PATCHES_BYTES_MAX)
         return false;
-    buf_append_le64(&f->patches, keyspace_applied(shard_keyspace(f->conn->server->shard)).index);
-    buf_append_u8(&f->patches, (uint8_t)change->db);
-    buf_append_sized(&f->patches, *change->patch);
+    const struct patch_head head = {
+        .index = keyspace_applied(shard_keyspace(f->conn->server->shard)).index,
+        .shared = shared,
+        .size = (uint32_t)change->patch->size,
+        .db = (uint8_t)change->db,
+    };
+    buf_append(&f->patches, &head, sizeof(head));
+    if (shared != NULL) {
+        shared_text_ref(shared);
+        f->shared_bytes += head.size;
+    } else {
+        buf_append_bytes(&f->patches, *change->patch);
+    }
     return true;
 }
 
-static void note(struct feed *f, struct bytes name, const struct key_change *change)
+static struct patch_head first_patch(const struct feed *f)
 {
-    if (dict_find(&f->keys, name) != NULL || keep_patch(f, change))
+    struct patch_head head;
+    CHECK(f->patches.size >= sizeof(head));
+    memcpy(&head, buf_data(&f->patches), sizeof(head));
+    return head;
+}
+
+static void drop_first_patch(struct feed *f)
+{
+    const struct patch_head head = first_patch(f);
+    buf_consume(&f->patches, sizeof(head) + (head.shared == NULL ? head.size : 0));
+    f->shared_bytes -= head.shared == NULL ? 0 : head.size;
+    shared_text_unref(f->conn->server, head.shared);
+}
+
+static void note(struct feed *f, struct bytes name, const struct key_change *change,
+                 struct shared_text *shared)
+{
+    if (dict_find(&f->keys, name) != NULL || keep_patch(f, change, shared))
         return;
     struct changed_key *key = xcalloc(1, sizeof(*key) + name.size);
     key->size = (uint32_t)name.size;
@@ -106,14 +211,18 @@ void feeds_changed(struct server *s, const struct key_change *change)
     struct buf name = {0};
     buf_append_u8(&name, (uint8_t)change->db);
     buf_append_bytes(&name, change->key);
+    drop_value(s, value_link(s, buf_bytes(&name)));
+    struct shared_text *shared = share_patch(s, change->patch);
     for (; node != NULL; node = queue_next(&s->feeds, node))
-        note(container_of(node, struct feed, node), buf_bytes(&name), change);
+        note(container_of(node, struct feed, node), buf_bytes(&name), change, shared);
+    shared_text_unref(s, shared);
     buf_clear(&name);
 }
 
 /* SWAPDB tells of its databases in the same way: what is in them is no change of their keys. */
 void feeds_flushed(struct server *s, const struct exec *x, int64_t db)
 {
+    drop_values(s);
     struct queue_node *node = queue_first(&s->feeds);
     for (; node != NULL; node = queue_next(&s->feeds, node)) {
         struct feed *f = container_of(node, struct feed, node);
@@ -174,34 +283,48 @@ static void put_value(struct server *s, struct object *o, struct buf *out)
     buf_clear(&payload);
 }
 
-static void put_key(struct server *s, struct feed *f, struct bytes name, struct buf *out)
+static void write_key(struct server *s, struct bytes name, struct buf *out)
 {
-    const uint32_t db = *bytes_data(name);
     const struct bytes words[] = {BYTES("DEL"), bytes_from(name, 1)};
     struct object o;
-    put_select(f, db, out);
-    if (object_open(shard_keyspace(s->shard), db, words[1], &o))
+    if (object_open(shard_keyspace(s->shard), *bytes_data(name), words[1], &o))
         put_value(s, &o, out);
     else
         put_words(out, words, ARRAY_COUNT(words));
     object_close(&o);
 }
 
+static void put_key(struct server *s, struct feed *f, struct bytes name, struct buf *out)
+{
+    struct feed_value *value = *value_link(s, name);
+    put_select(f, *bytes_data(name), out);
+    if (value == NULL) {
+        struct buf *command = &f->command;
+        write_key(s, name, command);
+        if (command->size >= UNSENT_MAX)
+            value = add_value(s, name, command);
+        else
+            buf_append_bytes(out, buf_bytes(command));
+        buf_recycle(command);
+    }
+    if (value != NULL)
+        shared_output_append(f->conn, value->command);
+}
+
 static void put_patches(struct feed *f, struct buf *out)
 {
-    struct reader r;
-    reader_init(&r, buf_bytes(&f->patches));
-    while (reader_left(&r) > 0 && f->multi_bytes < UNSENT_MAX) {
-        const bool is_in_file = reader_le64(&r) < f->file_index;
-        const uint8_t db = reader_u8(&r);
-        const struct bytes commands = reader_sized(&r);
+    for (; f->patches.size > 0 && f->multi_bytes < UNSENT_MAX; drop_first_patch(f)) {
+        const struct patch_head head = first_patch(f);
+        const bool is_in_file = head.index < f->file_index;
         if (is_in_file)
             continue;
-        put_select(f, db, out);
-        buf_append_bytes(out, commands);
-        f->multi_bytes += commands.size;
+        put_select(f, head.db, out);
+        if (head.shared != NULL)
+            shared_output_append(f->conn, head.shared);
+        else
+            buf_append(out, buf_data(&f->patches) + sizeof(head), head.size);
+        f->multi_bytes += head.size;
     }
-    buf_consume(&f->patches, f->patches.size - reader_left(&r));
     if (f->patches.size == 0)
         buf_clear(&f->patches);
 }
@@ -271,10 +394,10 @@ static void put_fetched(struct server *s, struct feed *f, uint64_t until_us, str
     keyspace_read_begin(k, keyspace_applied(k).clock_ms);
     while ((node = queue_first(&f->fetched)) != NULL && f->multi_bytes < UNSENT_MAX) {
         struct dict_node *key = &container_of(node, struct changed_key, order)->node;
-        const size_t before = out->size;
+        const size_t before = conn_sendable_bytes(f->conn);
         put_key(s, f, name_of(key), out);
         forget(f, key);
-        f->multi_bytes += out->size - before;
+        f->multi_bytes += conn_sendable_bytes(f->conn) - before;
         if (!has_time(until_us))
             break;
     }
@@ -288,7 +411,7 @@ static bool has_changes(struct server *s, const struct feed *f)
 
 static void put_values(struct server *s, struct feed *f, struct buf *out)
 {
-    const size_t begun = out->size;
+    const size_t begun = conn_sendable_bytes(f->conn);
     const uint64_t until_us = clock_boot_us() + SLICE_US;
     put_flushes(f, out);
     put_functions(s, f, out);
@@ -299,7 +422,7 @@ static void put_values(struct server *s, struct feed *f, struct buf *out)
             break;
         put_fetched(s, f, until_us, out);
     } while (f->keys.count > 0 && f->multi_bytes < UNSENT_MAX && has_time(until_us));
-    f->next_us = s->now_us + (out->size - begun) / BYTES_PER_US;
+    f->next_us = s->now_us + (conn_sendable_bytes(f->conn) - begun) / BYTES_PER_US;
 }
 
 /* A transaction may take several turns: what changes meanwhile is sent again before its end. */
@@ -322,7 +445,7 @@ static void put_changes(struct server *s, struct feed *f, struct buf *out)
 /* Not while it waits for its connection or the readers: they bring a turn. */
 static bool can_send(struct server *s, const struct feed *f)
 {
-    return f->state == FEED_STREAMS && f->conn->out.size <= UNSENT_MAX &&
+    return f->state == FEED_STREAMS && conn_sendable_bytes(f->conn) <= UNSENT_MAX &&
            !shard_is_fetching(s->shard);
 }
 
@@ -371,6 +494,7 @@ static uint64_t turn(struct server *s, struct feed *f)
 uint64_t feeds_turn(struct server *s)
 {
     uint64_t due_us = UINT64_MAX;
+    drop_sent_values(s);
     struct queue_node *node = queue_first(&s->feeds), *next;
     for (; node != NULL; node = next) {
         next = queue_next(&s->feeds, node);
@@ -464,9 +588,13 @@ void feed_free(struct feed *f)
     if (f == NULL)
         return;
     queue_remove(&f->node);
+    drop_values(f->conn->server); /* without feeds, changes would not drop them */
     litter_take(&f->conn->server->litter, &f->keys, release_key);
+    while (f->shared_bytes > 0)
+        drop_first_patch(f);
     buf_clear(&f->patches);
     buf_clear(&f->functions);
+    buf_clear(&f->command);
     free(f);
 }
 

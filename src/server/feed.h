@@ -11,6 +11,9 @@
  * was made for. So patches are not kept for a key that waits to be sent whole, all of them go
  * before any such key, and those that the file has already are dropped.
  *
+ * The command for a large value is made once, and replicas share it (shared_output.h) until its
+ * key changes or none of them is sending it. They share a large patch too.
+ *
  * After a long save millions of keys have changed, most of them only on the disk by now. They go
  * oldest first, in slices of time, behind the readers that fetch them. */
 

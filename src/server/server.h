@@ -47,6 +47,7 @@
 #define CONNS_BY_ID 4096 /* chains of connections with ids that leave the same rest */
 
 struct certificates;
+struct feed_value;
 struct io_threads;
 struct tls_reload;
 struct loop;
@@ -152,6 +153,7 @@ struct server {
     struct queue pendings;
     uint64_t pendings_due_us; /* before that none needs a look; 0 after any change of them */
     struct queue feeds;          /* of replicas of Redis (feed.h) */
+    struct feed_value *feed_values; /* a list of those that feeds share (feed.c) */
     struct queue confirms;       /* struct confirm_read */
     bool confirm_failed;         /* the last one that was answered */
     uint64_t last_token;         /* of what another node was asked (client_ask.c) */

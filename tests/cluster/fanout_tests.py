@@ -7,9 +7,11 @@ import socket
 from collections.abc import Iterator
 
 from avow import Client, Cluster, Node, encode
+from follow_tests import wait_until
 
 RECEIVERS = 24
 SIZE = 8 << 20  # more than a socket takes at once
+EXEC = encode(["EXEC"])
 
 
 def large() -> bytes:
@@ -105,4 +107,37 @@ def trackers_share_a_large_invalidation() -> None:
             assert read_through(trackers[1], b".\r\n") == invalidation(key)
 
 
-TESTS = [monitors_share_a_large_line, subscribers_share_the_event_of_a_large_key, trackers_share_a_large_invalidation]
+def begin_to_follow(client: Client) -> None:
+    assert client.call("PSYNC", "?", -1).startswith(b"FULLRESYNC")
+    size = b""
+    while not size:
+        size = client._line().strip()
+    while len(client.buffer) < int(size[1:]):
+        client._fill()
+    del client.buffer[:int(size[1:])]
+
+
+def replicas_share_large_values_and_patches() -> None:
+    """A value that some replicas have not taken yet is not sent to another once its key has changed."""
+    with Cluster(1, namespaces=False, steady_disk=True) as cluster:
+        cluster.form()
+        node, client = cluster.nodes[0], Client(cluster.nodes[0].address)
+        with contextlib.closing(client), receivers_of(node) as followers:
+            for follower in followers:
+                begin_to_follow(follower)
+            prompt, first, tail, second = followers[0], large() + b".", large() + b",", large() + b";"
+            sent = [encode(["SET", "key", first]), encode(["APPEND", "key", tail])]
+            for words in (["SET", "key", first], ["APPEND", "key", tail]):
+                write_without_copies(node, *words)
+                assert encode(words) in read_through(prompt, EXEC)
+            for follower in followers[2:]:
+                stream = read_through(follower, b",\r\n" + EXEC)
+                assert stream.partition(sent[0])[2].endswith(sent[1] + EXEC)
+            client.call("SET", "key", second)
+            assert read_through(prompt, EXEC).endswith(encode(["SET", "key", second]) + EXEC)
+        wait_until(lambda: node.info("replication")["connected_slaves"] == "0", "replicas stay")
+        assert node.terminate() == 0
+
+
+TESTS = [monitors_share_a_large_line, subscribers_share_the_event_of_a_large_key, trackers_share_a_large_invalidation,
+         replicas_share_large_values_and_patches]
