@@ -47,10 +47,10 @@ def used_memory(node: Node) -> int:
 
 
 def write_without_copies(node: Node, *words: object) -> None:
-    """The request, the log and the stores take some copies of their own."""
+    """The request, the log and the stores take some copies of their own. Workers free large buffers."""
     before = used_memory(node)
     node.call(*words)
-    assert used_memory(node) - before < RECEIVERS * SIZE * 2 // 3
+    wait_until(lambda: used_memory(node) - before < RECEIVERS * SIZE * 2 // 3, "each receiver has a copy")
 
 
 def invalidation(*keys: bytes) -> bytes:
