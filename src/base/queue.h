@@ -82,6 +82,15 @@ static inline struct queue_node *queue_prev(const struct queue *q, const struct 
     return node->prev == &q->ring ? NULL : node->prev;
 }
 
+/* Walks through all of it. */
+static inline size_t queue_count(const struct queue *q)
+{
+    size_t count = 0;
+    for (const struct queue_node *at = queue_first(q); at != NULL; at = queue_next(q, at))
+        count++;
+    return count;
+}
+
 static inline struct queue_node *queue_pop_front(struct queue *q)
 {
     struct queue_node *node = queue_first(q);

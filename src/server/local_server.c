@@ -247,20 +247,11 @@ void monitor_line(const struct server *s, struct buf *to, const struct monitored
     buf_append_string(to, "\r\n");
 }
 
-static uint64_t monitor_count(const struct server *s)
-{
-    uint64_t count = 0;
-    const struct queue_node *node = queue_first(&s->monitors);
-    for (; node != NULL; node = queue_next(&s->monitors, node))
-        count++;
-    return count;
-}
-
 void monitor_send(struct server *s, struct buf *lines)
 {
     server_acl_silence(s);
     struct shared_text *shared =
-        shared_text_pays(lines->size, monitor_count(s)) ? shared_text_new(s, lines) : NULL;
+        shared_text_pays(lines->size, queue_count(&s->monitors)) ? shared_text_new(s, lines) : NULL;
     struct queue_node *node = queue_first(&s->monitors);
     for (; node != NULL; node = queue_next(&s->monitors, node)) {
         struct conn *c = container_of(node, struct conn, monitor_node);

@@ -461,15 +461,6 @@ static size_t write_changed(const struct prefix *p, uint64_t not_by, struct buf 
     return count;
 }
 
-static uint64_t use_count(const struct prefix *p)
-{
-    uint64_t count = 0;
-    const struct queue_node *node = queue_first(&p->uses);
-    for (; node != NULL; node = queue_next(&p->uses, node))
-        count++;
-    return count;
-}
-
 /* Only these need a list of their own with NOLOOP. */
 static void mark_changers(struct server *s, const struct prefix *p)
 {
@@ -487,7 +478,7 @@ static void tell_prefix(struct server *s, struct prefix *p)
 {
     struct notice all = {0}, others = {0};
     write_changed(p, 0, &all.bytes);
-    notice_share(s, &all, use_count(p));
+    notice_share(s, &all, queue_count(&p->uses));
     mark_changers(s, p);
     const struct queue_node *node = queue_first(&p->uses);
     for (; node != NULL; node = queue_next(&p->uses, node)) {
