@@ -344,6 +344,15 @@ uint32_t machine_apply(struct machine *m, const struct machine_entry *entry)
 
 /* --- reads ------------------------------------------------------------------------------------ */
 
+/* The size of the output at which the reply's room ends. 0: its client's limit comes first. */
+static size_t room_end(const struct read_run *run)
+{
+    if (run->reply_room == 0 || run->reply->out == NULL)
+        return 0;
+    const size_t end = run->reply->out->size + run->reply_room;
+    return run->reply->size_max == 0 || end < run->reply->size_max ? end : 0;
+}
+
 static void read_request(struct machine *m, const struct read_run *run, struct exec *x,
                          struct wish *block)
 {
@@ -354,6 +363,8 @@ static void read_request(struct machine *m, const struct read_run *run, struct e
         x->chance = &m->rehearsed_chance;
     }
     x->reply = *run->reply;
+    if (room_end(run) > 0)
+        x->reply.size_max = room_end(run);
     x->client = run->client;
     x->block = block;
     x->long_rows = reply_is_wanted(x) ? run->long_rows : 0;
@@ -370,7 +381,7 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
 {
     const uint64_t clock_ms = keyspace_applied(m->keyspace).clock_ms;
     const uint64_t now_ms = run->judge_by_log ? clock_ms : MAX(run->now_ms, clock_ms);
-    const size_t out_size = reply_size_from(run->reply, 0);
+    const size_t out_size = reply_size_from(run->reply, 0), end = room_end(run);
     const struct key_lookups lookups = keyspace_lookups(m->keyspace);
     struct exec x;
     struct wish block = {0};
@@ -386,7 +397,10 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
     const bool met_due = !run->judge_by_log && keyspace_met_due(m->keyspace, run->names);
     keyspace_read_end(m->keyspace);
     run->awaited_kind = x.awaited_kind;
-    if (!met_due && x.is_taken && x.long_read == NULL)
+    CHECK(run->reply_room == 0 || x.long_read == NULL);
+    /* The result of a script is not cut. */
+    const bool exceeds_room = end > 0 && (x.reply.is_cut || run->reply->out->size > end);
+    if (!met_due && ((x.is_taken && x.long_read == NULL) || exceeds_room))
         m->wants = READ_WANTS_ROOM;
     else if (!met_due && block.waits)
         run->reader = waiters_add_reader(m, run, &block);

@@ -36,6 +36,9 @@ struct machine_host {
                        const struct command *command);
     /* Its origin was believed lost, and is alive: request is to be asked again. Ends the record. */
     void (*waiter_lost)(void *context, void *record, const struct request *request);
+    /* A reader's key has changed. true: the host runs request as a new read, which ends the record.
+     * false, or NULL: it is served now. */
+    bool (*reader_leaves)(void *context, void *record, const struct request *request);
     /* exec.long_rows of a read in the log, after a true reply_begin. NULL: 0. */
     uint64_t (*long_rows)(void *context, uint32_t ordinal);
     /* In place of reply_end: nothing was replied, and read is the host's. */
@@ -89,7 +92,8 @@ enum read_result {
  * READ_WANTS_SOURCE: the source of an EVAL is not stored yet: it is to run behind what stores it
  * (machine_script_store()), for whoever sees its reply may use its sha. Only where may_store.
  * READ_IS_LONG: nothing was replied, long_read is the caller's. Only where long_rows is not 0.
- * READ_WANTS_ROOM: nothing was replied, it is long, and its kind is among full_kinds. */
+ * READ_WANTS_ROOM: nothing was replied: it is long, and its kind is among full_kinds; or its reply
+ * exceeds reply_room. */
 struct waiter;
 struct read_run {
     const struct request *request;
@@ -101,6 +105,7 @@ struct read_run {
     struct buf *names;
     uint64_t long_rows;          /* exec.long_rows */
     uint8_t full_kinds;          /* exec.full_kinds */
+    size_t reply_room;           /* bytes; 0: any, and only then may it be long */
     uint8_t awaited_kind;        /* out, READ_WANTS_ROOM */
     uint32_t rehearsal;          /* its cold_walks.number; 0: it had none */
     struct long_read *long_read; /* out, READ_IS_LONG */

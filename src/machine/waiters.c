@@ -339,6 +339,10 @@ static void serve_reader(struct machine *m, struct waiter *w, const struct waite
     reader_init(&encoded, buf_bytes(&w->request));
     const bool is_whole = request_decode(&encoded, &m->arena, &request);
     CHECK(is_whole);
+    if (o->host->reader_leaves != NULL && o->host->reader_leaves(o->context, w->record, &request)) {
+        waiters_remove(&m->waiters, w);
+        return;
+    }
     exec_begin(m, &x, &request);
     x.chance = &m->local_chance;
     x.reply = (struct reply){.protocol = 2};

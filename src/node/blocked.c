@@ -7,7 +7,8 @@
  *            client gone: CANCEL  v    | with the time that is left
  *                              it ends: proposed, again and again until it was applied
  *
- * Reads (XREAD BLOCK) wait in this node's memory: they end at once.
+ * Reads (XREAD BLOCK) wait in this node's memory: they end at once. Apply cannot pause, so it
+ * makes only so much of their replies; the others run again as reads, in turn with all connections.
  *
  * Only what is applied decides: until then the waiter stands, and may yet be served. If no majority
  * confirms the end of the time within quorum_wait_ms, the client is told -UNCERTAIN. */
@@ -24,6 +25,7 @@
 #include "raft/types.h"
 
 #define ORIGINS_EVERY_US 100000 /* looks for waiters of those who will not come back */
+#define WOKEN_BYTES_MAX ((size_t)16 << 20) /* of readers' replies in one turn: some 15 ms */
 
 struct blocked {
     struct queue_node node;
@@ -31,6 +33,7 @@ struct blocked {
     struct record record; /* slot NULL: its client is gone, or was told that nobody knows */
     uint64_t waiter;
     struct waiter *reader; /* a read that waits on this node alone; NULL: in the state */
+    size_t reply_from;     /* in its client's output */
     bool ends;
     bool with_error;       /* reads: by CLIENT UNBLOCK ERROR */
 };
@@ -88,7 +91,9 @@ void blocked_reader(struct shard *s, struct record *record, const struct read_ru
     machine_reader_record(run->reader, b);
     record_move(&b->record, record);
     b->record.is_blocked = true;
-    set_due(s, b, until_us(s, run->timeout_ms));
+    if (b->record.wait_until_us == 0)
+        b->record.wait_until_us = until_us(s, run->timeout_ms);
+    set_due(s, b, b->record.wait_until_us);
     s->o.host->waits(s->o.context, b->record.slot);
 }
 
@@ -120,6 +125,7 @@ static bool host_waiter_begin(void *context, void *record, struct reply *reply, 
     if (b->record.slot == NULL)
         return false;
     s->o.host->reply_begin(s->o.context, b->record.slot, reply, client);
+    b->reply_from = reply_size_from(reply, 0);
     return true;
 }
 
@@ -130,6 +136,8 @@ static void host_waiter_end(void *context, void *record, const struct reply *rep
     struct blocked *b = record;
     struct reply_slot *slot = b->record.slot;
     CHECK(slot == NULL || reply != NULL); /* only those who are gone are cancelled */
+    if (b->reader != NULL)
+        s->woken_bytes += reply_size_from(reply, b->reply_from);
     b->record.slot = NULL;
     blocked_free(s, b);
     if (slot == NULL)
@@ -148,8 +156,23 @@ static void host_waiter_lost(void *context, void *record, const struct request *
     blocked_free(s, b);
 }
 
+static bool host_reader_leaves(void *context, void *record, const struct request *request)
+{
+    struct shard *s = context;
+    struct blocked *b = record;
+    const struct reply_slot *slot = b->record.slot;
+    const bool has_room = s->woken_bytes < WOKEN_BYTES_MAX && !s->holds_large_reads;
+    if (has_room || slot == NULL || slot->owner == NULL || b->ends)
+        return false;
+    b->record.is_blocked = false;
+    cold_take(s, request, &b->record);
+    blocked_free(s, b);
+    return true;
+}
+
 void blocked_host(struct machine_host *host)
 {
+    host->reader_leaves = host_reader_leaves;
     host->waits = host_waits;
     host->waiter_begin = host_waiter_begin;
     host->waiter_end = host_waiter_end;
@@ -212,6 +235,7 @@ bool shard_unblock_read(struct shard *s, struct reply_slot *slot, bool with_erro
     struct blocked *b = container_of(record, struct blocked, record);
     if (b->reader == NULL)
         return false;
+    b->ends = true;
     b->with_error = with_error;
     set_due(s, b, 0);
     return true;
@@ -371,6 +395,7 @@ static void show_life(struct shard *s)
 
 void blocked_turn(struct shard *s)
 {
+    s->woken_bytes = 0;
     show_life(s);
     propose_looks(s);
     struct heap_node *first;

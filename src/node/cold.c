@@ -7,7 +7,7 @@
  *
  * So no connection sees a later state before an earlier one (§3.10), and none waits for another's
  * rows. Reads that take long to run go the same way, and their connections take turns. So do
- * long reads for which there is no room yet (long_reads.c).
+ * long reads and large replies for which there is no room yet (long_reads.c).
  *
  * The rows of reads that join a batch are fetched at once, but waited for as the next generation:
  * a connection that many threads share always has some under way. */
@@ -210,6 +210,13 @@ void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
     cold->tries = FETCH_PASSES; /* or others would take the room while it fetches again */
     queue_remove(&cold->node);
     queue_push_back(&s->cold_for_room[kind], &cold->node);
+}
+
+void cold_take(struct shard *s, const struct request *r, struct record *record)
+{
+    struct batch *cold = cold_hold(s, record->slot->owner);
+    move_read(s, cold, cold, r, record);
+    cold_release(s, cold);
 }
 
 /* Before all others, so that the room is its own. */

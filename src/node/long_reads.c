@@ -119,13 +119,20 @@ bool long_reads_have_room(const struct shard *s, enum long_kind kind)
     /* Others may hold their views for minutes: a plain read waits only for its like. */
     const uint32_t views = kind == LONG_PLAIN ? s->room_taken[kind] : s->long_count;
     return s->room_taken[kind] < kinds[kind].room && s->install.step == INSTALL_NONE &&
-           (views == 0 || cache_has_room_for_a_view(s->cache));
+           !s->holds_large_reads && (views == 0 || cache_has_room_for_a_view(s->cache));
+}
+
+void shard_hold_large_reads(struct shard *s, bool holds)
+{
+    s->holds_large_reads = holds;
 }
 
 uint8_t long_reads_full_kinds(const struct shard *s)
 {
     uint8_t full = 0;
-    for (enum long_kind kind = 0; s->long_count > 0 && kind < LONG_KINDS; kind++)
+    if (s->long_count == 0 && !s->holds_large_reads)
+        return full;
+    for (enum long_kind kind = 0; kind < LONG_KINDS; kind++)
         full |= (uint8_t)(!long_reads_have_room(s, kind) << kind);
     return full;
 }

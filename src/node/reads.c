@@ -23,8 +23,8 @@
 
 #define READS_PER_TURN 4096
 #define READ_BUDGET_US 5000
-#define CLOCK_EVERY 8 /* reads between two looks at the clock: each may copy megabytes */
-#define CLOCK_WORK 256 /* or so much was read from the store (cache_store_work()) */
+#define CLOCK_EVERY 8  /* reads between two looks at the clock */
+#define CLOCK_WORK 256 /* or so much work_done() */
 #define RETRY_US 10000                /* after a refusal */
 #define ASK_AGAIN_US ((uint64_t)1000000) /* after silence */
 #define ENOUGH_READS 64               /* to share a round: the next waits for no more */
@@ -295,13 +295,19 @@ enum run_mode { RUN_READY, RUN_AGAIN, RUN_STALE };
 struct budget {
     uint32_t reads;
     uint64_t end_us;
-    uint64_t look_work; /* cache_store_work() at which the clock is looked at */
+    uint64_t look_work; /* work_done() at which the clock is looked at */
 };
+
+/* What was read from the store, and copied into replies, in the unit of cache_store_work(). */
+static uint64_t work_done(const struct shard *s)
+{
+    return cache_store_work(s->cache) + s->replied_bytes / CACHE_WORK_BYTES;
+}
 
 static struct budget budget_from(const struct shard *s, uint64_t now_us)
 {
     return (struct budget){.reads = READS_PER_TURN, .end_us = now_us + READ_BUDGET_US,
-                           .look_work = cache_store_work(s->cache) + CLOCK_WORK};
+                           .look_work = work_done(s) + CLOCK_WORK};
 }
 
 static bool spend(struct shard *s, struct budget *budget)
@@ -309,7 +315,7 @@ static bool spend(struct shard *s, struct budget *budget)
     if (budget->reads == 0)
         return false;
     budget->reads--;
-    const uint64_t work = cache_store_work(s->cache);
+    const uint64_t work = work_done(s);
     if (budget->reads % CLOCK_EVERY == 0 || work >= budget->look_work) {
         budget->look_work = work + CLOCK_WORK;
         if (s->o.clock.boot_us(s->o.clock.context) >= budget->end_us)
@@ -368,6 +374,23 @@ static enum read_result try_read(struct shard *s, struct read_run *run)
     return result;
 }
 
+/* What the node allows a read at this moment. */
+static struct read_run allowance(struct shard *s, const struct batch *b,
+                                 const struct record *record, enum run_mode mode, bool may_wait)
+{
+    const bool holds = s->holds_large_reads && may_wait && mode != RUN_STALE;
+    return (struct read_run){
+        .now_ms = b->clock_ms,
+        .judge_by_log = mode != RUN_READY,
+        .may_store = mode != RUN_STALE && s->space == SPACE_PLENTY,
+        .names = &s->names,
+        .long_rows = mode == RUN_STALE ? 0 : long_reads_rows(s, record->slot, may_wait),
+        .full_kinds = may_wait ? long_reads_full_kinds(s) : 0,
+        .reply_room = holds ? SHARD_SMALL_REPLY : 0,
+        .rehearsal = record->rehearsal,
+    };
+}
+
 static enum outcome run_read(struct shard *s, struct batch *b, const struct request *r,
                              struct record *record, enum run_mode mode)
 {
@@ -384,22 +407,15 @@ static enum outcome run_read(struct shard *s, struct batch *b, const struct requ
         return TAKEN;
     }
     host->reply_begin(s->o.context, slot, &reply, &client);
+    const size_t reply_from = reply_size_from(&reply, 0);
     /* Reads that have waited with it would not wait again. */
     const bool holds_later = mode == RUN_READY || slot->is_last;
     const bool may_wait = holds_later && slot->owner != NULL;
-    struct read_run run = {
-        .request = r,
-        .now_ms = b->clock_ms,
-        .judge_by_log = mode != RUN_READY,
-        .may_store = mode != RUN_STALE && s->space == SPACE_PLENTY,
-        .may_come_back = !record->came_back && holds_later,
-        .reply = &reply,
-        .client = client,
-        .names = &s->names,
-        .long_rows = mode == RUN_STALE ? 0 : long_reads_rows(s, slot, may_wait),
-        .full_kinds = may_wait ? long_reads_full_kinds(s) : 0,
-        .rehearsal = record->rehearsal,
-    };
+    struct read_run run = allowance(s, b, record, mode, may_wait);
+    run.request = r;
+    run.may_come_back = !record->came_back && holds_later;
+    run.reply = &reply;
+    run.client = client;
     const enum read_result result = try_read(s, &run);
     const bool waits_for_source = result == READ_WANTS_SOURCE && mode == RUN_READY;
     if (waits_for_source)
@@ -407,6 +423,8 @@ static enum outcome run_read(struct shard *s, struct batch *b, const struct requ
     if (result == READ_MET_DUE || waits_for_source)
         return WAITS_FOR_ENTRY;
     if (result == READ_WANTS_ROOM) {
+        if (reply.out != NULL && reply.out->size == 0)
+            buf_clear(reply.out); /* what the dropped reply took */
         cold_await_room(s, b, r, record, run.awaited_kind);
         return WAITS_FOR_ROOM;
     }
@@ -425,6 +443,7 @@ static enum outcome run_read(struct shard *s, struct batch *b, const struct requ
     }
     record->slot = NULL;
     slot->record = NULL;
+    s->replied_bytes += reply_size_from(&reply, reply_from);
     host->reply_end(s->o.context, slot, &reply, run.command);
     return TAKEN;
 }

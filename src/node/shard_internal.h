@@ -262,6 +262,9 @@ struct shard {
     struct queue cold_for_room[LONG_KINDS]; /* the same: waits for long_reads_have_room() */
     struct batch *cold_of[COLD_CHAINS]; /* all, by connection */
     uint32_t cold_count;
+    bool holds_large_reads; /* shard_hold_large_reads() */
+    uint64_t replied_bytes; /* by reads in the data loop, ever */
+    size_t woken_bytes;     /* of the replies that apply has made for readers in this turn */
 
     /* long_reads.c */
     struct queue long_reads;
@@ -497,6 +500,8 @@ void cold_await_rows(struct shard *s, struct batch *b); /* all that are under wa
  * at the head of b if that is cold itself. */
 void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
                      struct record *record, enum long_kind kind);
+/* A read of a connection, which has waited elsewhere, runs when that connection has its turn. */
+void cold_take(struct shard *s, const struct request *r, struct record *record);
 bool cold_has_next(const struct shard *s);
 void cold_forgotten(struct shard *s, const void *owner); /* that connection has ended */
 void cold_line_up(struct shard *s, struct batch *b); /* it lacks no rows: behind the others */

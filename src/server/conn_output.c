@@ -169,9 +169,12 @@ void conn_answer(struct conn *c)
 void conn_send_early(struct conn *c, size_t added)
 {
     const size_t size = c->out.size, before = size - MIN(added, size);
-    if (size / EARLY_BYTES > before / EARLY_BYTES && may_send_early(c) &&
-        conn_output_max(c) >= OUTLET_BYTES_HARD)
+    if (size / EARLY_BYTES == before / EARLY_BYTES)
+        return;
+    if (may_send_early(c) && conn_output_max(c) >= OUTLET_BYTES_HARD)
         write_output(c); /* a failure shows again at the end of the turn */
+    else
+        outlet_note(c, 0);
 }
 
 void conns_flush(struct server *s)

@@ -12,6 +12,9 @@
 #include "server/server.h"
 
 #define STALL_US 5000000 /* who takes nothing for so long while others need the memory is closed */
+/* The least pace that reads wait for, which a link of 100 Mbit/s keeps. */
+#define PACE_BYTES ((uint64_t)16 << 20)
+#define PACE_US 2000000
 /* From here on jemalloc gives the pages back within free(): 45 ms for 200 MB. */
 #define SLOW_FREE_BYTES ((size_t)8 << 20)
 
@@ -43,12 +46,38 @@ void outlet_free(struct server *s, struct buf *memory)
     workers.submit(workers.context, WORKER_READ, &r->job);
 }
 
+static void set_pace(struct server *s, typeof(s->outlet_pace.state) state)
+{
+    s->outlet_pace.state = state;
+    s->outlet_pace.sent_bytes = 0;
+    s->outlet_pace.since_us = s->now_us;
+    if (s->shard != NULL)
+        shard_hold_large_reads(s->shard, state == PACE_HOLDS);
+}
+
+/* The connection's memory goes from before to size. */
+static void note_pace(struct server *s, size_t before, size_t size, size_t sent)
+{
+    struct outlet_pace *pace = &s->outlet_pace;
+    pace->bytes += MIN(size, OUTLET_BYTES_MAX);
+    pace->bytes -= MIN(before, OUTLET_BYTES_MAX);
+    if (pace->bytes <= OUTLET_BYTES_PACED) {
+        if (pace->state != PACE_FREE)
+            set_pace(s, PACE_FREE);
+        return;
+    }
+    pace->sent_bytes += before > CONN_READ_SIZE ? sent : 0;
+    if (pace->state == PACE_FREE || (pace->state == PACE_HOLDS && pace->sent_bytes >= PACE_BYTES))
+        set_pace(s, PACE_HOLDS);
+}
+
 void outlet_note(struct conn *c, size_t sent)
 {
     struct server *s = c->server;
     const size_t size = c->state == CONN_CLOSED ? 0 : c->out.capacity + c->parked_bytes;
     if (sent > 0 || c->out.size == 0) /* making a large reply may have taken this turn seconds */
         c->sent_us = conn_sendable_bytes(c) > CONN_READ_SIZE ? clock_boot_us() : s->now_us;
+    note_pace(s, c->unsent_bytes, size, sent);
     s->unsent_bytes += size;
     s->unsent_bytes -= c->unsent_bytes;
     c->unsent_bytes = size;
@@ -91,6 +120,8 @@ static struct conn *largest(struct server *s)
 
 void outlet_turn(struct server *s)
 {
+    if (s->outlet_pace.state == PACE_HOLDS && s->now_us > s->outlet_pace.since_us + PACE_US)
+        set_pace(s, PACE_GIVEN_UP);
     while (s->unsent_bytes > OUTLET_BYTES_HARD) {
         struct conn *c = largest(s);
         if (c == NULL || s->unsent_bytes <= OUTLET_BYTES_HARD + held_bytes(c))

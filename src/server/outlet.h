@@ -6,7 +6,11 @@
  * more, and who has taken none of it for a while is closed. Requests that were taken before are
  * still answered, until all but the one that holds most hold OUTLET_BYTES_HARD: then that one is
  * closed. So memory is bounded by as much, one client's replies, and those of one turn. A text
- * that connections share counts once (shared_output.h). */
+ * that connections share counts once (shared_output.h).
+ *
+ * So that clients who do read are not closed, replies are made at the pace at which they leave:
+ * above OUTLET_BYTES_PACED, large reads wait (shard_hold_large_reads). They do not wait for clients
+ * that take next to nothing: then the pace is given up until there is room again. */
 
 #ifndef SERVER_OUTLET_H
 #define SERVER_OUTLET_H
@@ -14,11 +18,19 @@
 #include "base/bytes.h"
 
 #define OUTLET_BYTES_MAX ((uint64_t)256 << 20)
+#define OUTLET_BYTES_PACED ((uint64_t)512 << 20) /* each client counts up to OUTLET_BYTES_MAX */
 #define OUTLET_BYTES_HARD ((uint64_t)1 << 30)
 
 struct buf;
 struct conn;
 struct server;
+
+struct outlet_pace {
+    enum { PACE_FREE, PACE_HOLDS, PACE_GIVEN_UP } state;
+    uint64_t bytes;      /* against OUTLET_BYTES_PACED */
+    uint64_t sent_bytes; /* by clients that had a backlog, */
+    uint64_t since_us;   /* since then */
+};
 
 /* The connection has sent so many bytes, its buffer has changed, or it is closed. */
 void outlet_note(struct conn *c, size_t sent);

@@ -29,6 +29,7 @@
 #include "server/hot_keys.h"
 #include "server/http_book.h"
 #include "server/intake.h"
+#include "server/outlet.h"
 #include "server/key_changes.h"
 #include "server/latency.h"
 #include "server/lines.h"
@@ -134,6 +135,7 @@ struct server {
         uint64_t used, resident, active, held, good_until_us;
     } process_memory;
     uint64_t unsent_bytes;       /* memory of all connections' replies (outlet.h) */
+    struct outlet_pace outlet_pace;
     struct conn *conns_by_id[CONNS_BY_ID];
     uint64_t conn_count;
     uint32_t next_conn; /* the lower half of a client id; it wraps */

@@ -162,6 +162,50 @@ def clients_that_do_not_read_their_replies_take_bounded_memory():
         cluster.check_logs()
 
 
+def count_whole_replies(sockets, size):
+    """Reads all side by side. A reply is whole with size bytes."""
+    left, whole, room = dict.fromkeys(sockets, size), 0, bytearray(1 << 20)
+    with selectors.DefaultSelector() as selector:
+        for s in sockets:
+            selector.register(s, selectors.EVENT_READ)
+        while selector.get_map():
+            events = selector.select(30)
+            assert events, "no reply comes"
+            for key, _ in events:
+                got = key.fileobj.recv_into(room)
+                left[key.fileobj] -= got
+                if got == 0 or left[key.fileobj] == 0:
+                    whole += got > 0
+                    selector.unregister(key.fileobj)
+    return whole
+
+
+def a_crowd_that_reads_gets_its_large_replies_in_bounded_memory():
+    """2 GB for readers that one entry wakes, then as much for GETs; I/O threads pass little at a time."""
+    count, value = 200, os.urandom(10 << 20)
+    bulk = len(b"$%d\r\n\r\n" % len(value)) + len(value)
+    entry = len(b"*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n1-1\r\n*2\r\n$1\r\nf\r\n") + bulk
+    with Cluster(1, namespaces=False, options=("--io-threads", "2", "--io-threads-load", "0")) as cluster:
+        node = cluster.nodes[0]
+        cluster.form()
+        assert node.call("SET", "large", value) == b"OK"
+        at_rest = resident_mb(node)
+        crowd = [socket.create_connection(node.address) for _ in range(count)]
+        for s in crowd:
+            s.sendall(b"XREAD BLOCK 0 STREAMS s $\r\n")
+        wait_for("the readers do not wait", lambda: int(node.info("clients")["blocked_clients"]) == count)
+        assert node.call("XADD", "s", "1-1", "f", value) == b"1-1"
+        assert count_whole_replies(crowd, entry) == count
+        for s in crowd:
+            s.sendall(b"GET large\r\n")
+        assert count_whole_replies(crowd, bulk) == count
+        most = resident_mb(node, "VmHWM")
+        assert most < at_rest + UNSENT_HARD_MB, "%.0f MB" % most
+        for s in crowd:
+            s.close()
+        cluster.check_logs()
+
+
 def clients_that_stop_in_the_middle_of_large_requests_hold_nobody_up_for_long():
     """Each of them holds its share of what may be unfinished; when that is used up, the oldest are closed."""
     with Cluster(1, namespaces=False, options=("--cache-size", "64mb")) as cluster:
@@ -392,6 +436,7 @@ TESTS = [
     a_script_that_writes_keeps_few_of_the_rows_that_it_reads,
     much_offered_without_a_majority_takes_bounded_memory_and_time,
     clients_that_do_not_read_their_replies_take_bounded_memory,
+    a_crowd_that_reads_gets_its_large_replies_in_bounded_memory,
     clients_that_stop_in_the_middle_of_large_requests_hold_nobody_up_for_long,
     a_flush_that_never_ends_is_said_to_clients_after_a_while,
     a_node_that_the_system_kills_for_its_memory_comes_back,

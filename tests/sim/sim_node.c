@@ -307,6 +307,8 @@ static void shard_turns(struct sim *s, struct sim_event *event)
     sim_relay_turn(s, n);
     volatile uint64_t next = 0;
     shard_note_load(n->shard, s->options.seed % 4 == 1);
+    const bool holds_reads = s->options.seed % 8 == 2 && sim_random(s, 2) == 0;
+    shard_hold_large_reads(n->shard, holds_reads);
     SIM_RUN_NODE(s, n, next = shard_turn(n->shard));
     if (!n->up)
         return;
@@ -319,7 +321,7 @@ static void shard_turns(struct sim *s, struct sim_event *event)
         SIM_RUN_NODE(s, n, next = shard_use_wait(n->shard) ? 0 : next);
     if (!n->up)
         return;
-    turn_at(s, n, event, shard_sleeps(n) ? next : 0);
+    turn_at(s, n, event, !holds_reads && shard_sleeps(n) ? next : 0);
     if (mailbox_count(n->to_consensus) > 0)
         sim_soon(s, &n->consensus_turn, 1 + sim_random(s, TURN_MAX_US));
     sim_check_node(s, n);

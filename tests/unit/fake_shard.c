@@ -216,6 +216,12 @@ bool shard_has_room(const struct shard *s)
     return fake.room > 0;
 }
 
+void shard_hold_large_reads(struct shard *s, bool holds)
+{
+    (void)s;
+    fake.holds_large_reads = holds;
+}
+
 bool shard_reads_pile_up(struct shard *s, const void *owner)
 {
     (void)s;

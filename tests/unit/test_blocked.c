@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "shard_world.h"
+#include "cold_world.h"
 
 #include "base/encode.h"
 #include "keyspace/cache.h"
@@ -296,6 +296,86 @@ static void a_read_waits_on_its_node_alone(void **state)
     sw_clear(&w);
 }
 
+#define ENTRY_BYTES ((size_t)1 << 20)
+#define READERS 40
+
+static void wait_for_a_stream(struct sw_world *w, struct sw_request *r, const char *text)
+{
+    r->slot = (struct reply_slot){.owner = r, .is_last = true};
+    sw_read(w, r, text);
+    sw_settle(w);
+    assert_true(r->waits);
+}
+
+static void add_large_entry(struct sw_world *w)
+{
+    static const uint8_t value[ENTRY_BYTES];
+    const struct bytes args[] = {BYTES("XADD"), BYTES("s"), BYTES("1-1"), BYTES("f"),
+                                 bytes_of(value, sizeof(value))};
+    const struct request add = {.kind = REQ_COMMAND, .args = args, .arg_count = ARRAY_COUNT(args)};
+    assert_true(shard_write(w->shard, &add, NULL));
+}
+
+static size_t count_done(const struct sw_request *r, size_t count)
+{
+    size_t done = 0;
+    for (size_t i = 0; i < count; i++)
+        done += r[i].done;
+    return done;
+}
+
+static void a_large_entry_wakes_its_readers_over_several_turns(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request wait[READERS] = {0};
+    sw_init(&w, 8 << 20, 64);
+    sw_lead(&w);
+    for (int i = 0; i < READERS; i++)
+        wait_for_a_stream(&w, &wait[i], "XREAD BLOCK 0 STREAMS s $");
+    add_large_entry(&w);
+    w.look_us = 2000;
+    for (int i = 0; i < 100 && count_done(wait, READERS) == 0; i++)
+        sw_round(&w);
+    assert_in_range(count_done(wait, READERS), 16, READERS - 10);
+    shard_forget(w.shard, &wait[READERS - 1].slot);
+    w.look_us = 0;
+    sw_settle(&w);
+    assert_true(wait[0].reply.size > ENTRY_BYTES);
+    for (int i = 1; i < READERS - 1; i++)
+        assert_true(bytes_equal(buf_bytes(&wait[i].reply), buf_bytes(&wait[0].reply)));
+    assert_false(wait[READERS - 1].done);
+    for (int i = 0; i < READERS; i++)
+        sw_request_clear(&wait[i]);
+    sw_clear(&w);
+}
+
+static void a_reader_that_waits_for_room_has_its_entry_or_the_time_that_was_left(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request woken = {0}, ahead = {0};
+    sw_init(&w, 8 << 20, 64);
+    sw_lead(&w);
+    wait_for_a_stream(&w, &woken, "XREAD BLOCK 10000 STREAMS s $");
+    wait_for_a_stream(&w, &ahead, "XREAD BLOCK 10000 STREAMS s 5-5");
+    shard_hold_large_reads(w.shard, true);
+    w.now_us += 6000000;
+    add_large_entry(&w);
+    turns(&w);
+    assert_false(woken.done || ahead.done);
+    w.now_us += 6000000;
+    turns(&w);
+    assert_string_equal(sw_reply(&ahead), "*-1\r\n");
+    assert_false(woken.done);
+    shard_hold_large_reads(w.shard, false);
+    sw_settle(&w);
+    assert_true(woken.reply.size > ENTRY_BYTES);
+    sw_request_clear(&woken);
+    sw_request_clear(&ahead);
+    sw_clear(&w);
+}
+
 /* --- believed lost ---------------------------------------------------------------------------- */
 
 static void who_was_believed_lost_waits_again_with_the_time_left(void **state)
@@ -388,6 +468,8 @@ int main(void)
         cmocka_unit_test(no_majority_is_an_answer_in_bounded_time),
         cmocka_unit_test(who_waits_does_not_notice_a_new_leader),
         cmocka_unit_test(a_read_waits_on_its_node_alone),
+        cmocka_unit_test(a_large_entry_wakes_its_readers_over_several_turns),
+        cmocka_unit_test(a_reader_that_waits_for_room_has_its_entry_or_the_time_that_was_left),
         cmocka_unit_test(who_was_believed_lost_waits_again_with_the_time_left),
         cmocka_unit_test(a_source_is_stored_before_its_reply),
         cmocka_unit_test(a_source_that_no_entry_holds_is_too),

@@ -299,6 +299,46 @@ static void who_has_read_while_the_loop_stood_still_stays(void **state)
     assert_int_equal(s->conn_count, 0);
 }
 
+/* As if its replies took so much memory, and it had just sent so much. */
+static void hold_memory(struct conn *c, size_t size, size_t sent)
+{
+    c->parked_bytes = size;
+    outlet_note(c, sent);
+}
+
+static void large_reads_wait_for_clients_that_read_but_not_for_others(void **state)
+{
+    struct world *w = *state;
+    struct server *s = w->server;
+    int clients[2];
+    struct conn *const c[] = {w->conn, connect_one(s, &clients[0]), connect_one(s, &clients[1])};
+    hold_memory(c[0], 600 << 20, 0);
+    hold_memory(c[1], 200 << 20, 0);
+    assert_false(fake.holds_large_reads); /* one huge reply holds nobody up */
+    hold_memory(c[2], 100 << 20, 0);
+    for (int i = 0; i < 10; i++) {
+        assert_true(fake.holds_large_reads);
+        s->now_us += 1500000;
+        hold_memory(c[2], 100 << 20, 16 << 20);
+        outlet_turn(s);
+    }
+    s->now_us += 2500000;
+    hold_memory(c[2], 100 << 20, 1 << 20);
+    outlet_turn(s);
+    assert_false(fake.holds_large_reads);
+    hold_memory(c[2], 100 << 20, 50 << 20);
+    assert_false(fake.holds_large_reads); /* those that read would wait for the others again */
+    hold_memory(c[2], 0, 0);
+    hold_memory(c[2], 100 << 20, 0);
+    assert_true(fake.holds_large_reads);
+    for (size_t i = 0; i < ARRAY_COUNT(c); i++)
+        hold_memory(c[i], 0, 0);
+    assert_false(fake.holds_large_reads);
+    assert_int_equal(s->conn_count, 3);
+    close(clients[0]);
+    close(clients[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +357,7 @@ int main(void)
         TEST(a_client_at_an_io_thread_keeps_up_with_its_pushes),
         TEST(a_client_is_read_again_when_the_replies_of_others_have_gone),
         TEST(who_has_read_while_the_loop_stood_still_stays),
+        TEST(large_reads_wait_for_clients_that_read_but_not_for_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

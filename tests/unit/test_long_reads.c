@@ -426,6 +426,45 @@ static void a_range_becomes_long_where_long_entries_follow_short_ones(void **sta
     end(&w, &r, 1);
 }
 
+static void large_reads_wait_with_their_connections_while_small_ones_go_on(void **state)
+{
+    (void)state;
+    enum { LARGE, BEHIND, LONG, EXEC, SCRIPT, GONE, SMALL, COUNT };
+    struct sw_request r[COUNT];
+    struct sw_world w;
+    begin(&w);
+    for (int i = 0; i < COUNT; i++)
+        r[i] = (struct sw_request){.slot = {.owner = &r[i], .is_urgent = i != LONG}};
+    r[BEHIND].slot.owner = &r[LARGE];
+    r[SCRIPT].slot.is_last = true; /* it runs behind the entry that stores its source */
+    shard_hold_large_reads(w.shard, true);
+    sw_read(&w, &r[LARGE], "GET a");
+    sw_read(&w, &r[BEHIND], "GET k1");
+    sw_read(&w, &r[LONG], "LPOS l none");
+    read_exec(&w, &r[EXEC], "GET k0", 1, "GET b", "GET k2");
+    sw_read(&w, &r[SCRIPT], "EVAL_RO return(redis.call('get','a')) 0");
+    sw_read(&w, &r[GONE], "GET a");
+    sw_read(&w, &r[SMALL], "GET k3");
+    run_readers(&w);
+    shard_forget(w.shard, &r[GONE].slot);
+    w.now_us += 60000000;
+    turns(&w);
+    for (int i = 0; i < SMALL; i++)
+        assert_string_equal(sw_reply(&r[i]), "");
+    assert_string_equal(sw_reply(&r[SMALL]), "$1\r\n1\r\n");
+    assert_true(w.next_due_us > w.now_us);
+    shard_hold_large_reads(w.shard, false);
+    fetched_rows(&w);
+    const size_t large = strlen("$70000\r\n\r\n") + LARGE_BYTES;
+    assert_int_equal(r[LARGE].reply.size, large);
+    assert_string_equal(sw_reply(&r[BEHIND]), "$1\r\n1\r\n");
+    assert_string_equal(sw_reply(&r[LONG]), "$-1\r\n");
+    assert_int_equal(r[EXEC].reply.size, strlen("*3\r\n") + 2 * strlen("$1\r\n1\r\n") + large);
+    assert_int_equal(r[SCRIPT].reply.size, large);
+    assert_int_equal(w.shard->cold_count, 0);
+    end(&w, r, COUNT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -444,6 +483,7 @@ int main(void)
         cmocka_unit_test(a_worker_digests_the_state_of_its_moment),
         cmocka_unit_test(pending_entries_make_a_dump_long_and_no_range),
         cmocka_unit_test(a_range_becomes_long_where_long_entries_follow_short_ones),
+        cmocka_unit_test(large_reads_wait_with_their_connections_while_small_ones_go_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
