@@ -256,9 +256,6 @@ bool cold_has_next(const struct shard *s)
 struct batch *cold_next(struct shard *s)
 {
     struct queue_node *node;
-    struct batch *const resumed = next_with_room(s);
-    if (resumed != NULL)
-        resume(s, resumed);
     while ((node = queue_first(&s->cold_ready)) != NULL) {
         struct batch *b = container_of(node, struct batch, node);
         if (b->due_rows == 0)
@@ -267,6 +264,15 @@ struct batch *cold_next(struct shard *s)
         queue_push_back(&s->cold, node);
     }
     return NULL;
+}
+
+struct batch *cold_next_with_room(struct shard *s)
+{
+    struct batch *const b = next_with_room(s);
+    if (b == NULL)
+        return NULL;
+    resume(s, b);
+    return cold_next(s);
 }
 
 static void free_batches(struct shard *s, const struct queue *q)

@@ -501,10 +501,11 @@ static void note_read(struct shard *s, const struct batch *b)
                    s->o.clock.boot_us(s->o.clock.context));
 }
 
-static bool run_cold(struct shard *s, struct budget *budget)
+/* false: the budget was spent. There is a new one then: other connections have their turn too. */
+static bool run_cold(struct shard *s, struct batch *(*next)(struct shard *), struct budget *budget)
 {
     struct batch *b;
-    while ((b = cold_next(s)) != NULL) {
+    while ((b = next(s)) != NULL) {
         const bool is_done = run_batch(s, b, b->is_stale ? RUN_STALE : RUN_READY, budget);
         if (is_done && b->missing_rows == 0) {
             note_read(s, b);
@@ -516,6 +517,7 @@ static bool run_cold(struct shard *s, struct budget *budget)
             cold_await_rows(s, b);
         if (b->due_rows == 0) {
             cold_line_up(s, b);
+            *budget = budget_from(s, s->o.clock.boot_us(s->o.clock.context));
             return false;
         }
     }
@@ -548,9 +550,8 @@ bool reads_run(struct shard *s)
     }
     if (!run_queue(s, &s->read_again, RUN_AGAIN, &budget))
         return true;
-    const bool is_spent = !run_cold(s, &budget);
-    if (is_spent) /* the other connections have their turn all the same */
-        budget = budget_from(s, s->o.clock.boot_us(s->o.clock.context));
+    bool is_spent = !run_cold(s, cold_next_with_room, &budget);
+    is_spent |= !run_cold(s, cold_next, &budget);
     run_queue(s, &s->read_ready, RUN_READY, &budget);
     return is_spent || budget.reads < READS_PER_TURN;
 }

@@ -506,6 +506,7 @@ bool cold_has_next(const struct shard *s);
 void cold_forgotten(struct shard *s, const void *owner); /* that connection has ended */
 void cold_line_up(struct shard *s, struct batch *b); /* it lacks no rows: behind the others */
 struct batch *cold_next(struct shard *s);            /* to be run; NULL: none */
+struct batch *cold_next_with_room(struct shard *s);  /* the same, if one has waited for room */
 void cold_end(struct shard *s, struct batch *b);     /* all of it is answered */
 void cold_drop_done(struct shard *s, struct batch *b); /* a part is; its records move */
 void cold_free_all(struct shard *s);

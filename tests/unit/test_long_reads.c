@@ -465,6 +465,34 @@ static void large_reads_wait_with_their_connections_while_small_ones_go_on(void 
     end(&w, r, COUNT);
 }
 
+static void reads_that_have_room_again_keep_no_cold_read_waiting(void **state)
+{
+    (void)state;
+    static struct sw_request r[CLIENTS];
+    struct sw_request *cold = &r[CLIENTS - 1];
+    struct sw_world w;
+    begin(&w);
+    shard_hold_large_reads(w.shard, true);
+    for (int i = 0; i < CLIENTS; i++)
+        r[i] = (struct sw_request){.slot = {.owner = &r[i], .is_urgent = true}};
+    for (int i = 0; i < CLIENTS - 1; i++)
+        sw_read(&w, &r[i], "GET a");
+    run_readers(&w);
+    sw_read(&w, cold, "GET k1");
+    turns(&w);
+    assert_int_equal(w.fetch_count, 1);
+    sw_fetch(&w, 0);
+    shard_hold_large_reads(w.shard, false);
+    w.look_us = 3000;
+    sw_turn(&w);
+    assert_true(r[0].done && cold->done);
+    assert_false(r[CLIENTS / 2].done); /* each large reply is followed by a look at the clock */
+    w.look_us = 0;
+    fetched_rows(&w);
+    assert_true(r[CLIENTS - 2].done);
+    end(&w, r, CLIENTS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -484,6 +512,7 @@ int main(void)
         cmocka_unit_test(pending_entries_make_a_dump_long_and_no_range),
         cmocka_unit_test(a_range_becomes_long_where_long_entries_follow_short_ones),
         cmocka_unit_test(large_reads_wait_with_their_connections_while_small_ones_go_on),
+        cmocka_unit_test(reads_that_have_room_again_keep_no_cold_read_waiting),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
