@@ -33,6 +33,8 @@ struct server_info server_info_parse(const char *text)
         .has_keys = strstr(text, ":keys=") != NULL,
         .will_evict = will_evict(text),
         .evicted_keys = number_behind(text, "\nevicted_keys:"),
+        .has_offset = strstr(text, "\nmaster_repl_offset:") != NULL,
+        .offset = number_behind(text, "\nmaster_repl_offset:"),
     };
     const char *id = strstr(text, "\nmaster_replid:");
     if (id != NULL)

@@ -140,23 +140,19 @@ static void acknowledge(struct replica *r)
 }
 
 /* Over a new connection: the source closes one that is idle for its "timeout". */
-static bool source_offset(struct replica *r, uint64_t *offset, struct server_info *info)
+static bool ask_offset(struct replica *r, struct server_info *info)
 {
     redisContext *c = address_connect(&r->o->address, r->e);
     if (c == NULL)
         return false;
     redisReply *reply = redisCommand(c, "INFO replication");
-    const char *line = reply != NULL && reply->type == REDIS_REPLY_STRING
-                           ? strstr(reply->str, "master_repl_offset:")
-                           : NULL;
-    const bool right = line != NULL && sscanf(line, "master_repl_offset:%" SCNu64, offset) == 1;
-    if (right)
-        *info = server_info_parse(reply->str);
-    else
+    const bool says = reply != NULL && reply->type == REDIS_REPLY_STRING;
+    *info = says ? server_info_parse(reply->str) : (struct server_info){0};
+    if (!info->has_offset)
         stop(r, "the source does not tell its offset: %s", address_why_not(c, reply));
     freeReplyObject(reply);
     redisFree(c);
-    return right;
+    return info->has_offset;
 }
 
 /* Waits for bytes, a second at the most. */
@@ -237,12 +233,11 @@ static bool ends_by_mark(const struct replica *r)
 static bool tell_end(struct replica *r)
 {
     struct server_info info;
-    uint64_t there;
     if (ends_by_mark(r)) {
         fprintf(stderr, "followed up to where the source was at Ctrl-C\n");
         return true;
     }
-    if (!source_offset(r, &there, &info))
+    if (!ask_offset(r, &info))
         return false;
     if (!r->is_avow && *info.replication_id != '\0' &&
         strcmp(info.replication_id, r->answer.id) != 0)
@@ -250,7 +245,7 @@ static bool tell_end(struct replica *r)
                     "restarted or failed over: what was written there since is missing");
     tell_lost_primary(&info);
     fprintf(stderr, "followed up to offset %" PRIu64 "; the source is at %" PRIu64 "\n",
-            applied(r), there);
+            applied(r), info.offset);
     return true;
 }
 
@@ -259,19 +254,19 @@ static bool follow(struct replica *r)
 {
     struct buf raw = {0};
     struct patience patience = {0};
-    struct server_info info;
-    uint64_t end = UINT64_MAX;
+    struct server_info at_end = {0};
     bool is_ending = false;
     bool right = target_select(r->target, r->stream_db);
     fprintf(stderr, "the copy is %s; following what is written (end with Ctrl-C)\n",
             target_has_all(r->target) ? "complete" : "NOT complete, as told above");
     r->heard_us = clock_boot_us();
-    while (right && applied(r) < end && !psync_is_mark(buf_bytes(&raw))) {
+    while (right && (!at_end.has_offset || applied(r) < at_end.offset) &&
+           !psync_is_mark(buf_bytes(&raw))) {
         acknowledge(r);
         target_keep_replaying(r->target);
         if (is_asked_to_end && !is_ending) {
             is_ending = true;
-            right = ends_by_mark(r) ? psync_ask_mark(r->c, r->e) : source_offset(r, &end, &info);
+            right = ends_by_mark(r) ? psync_ask_mark(r->c, r->e) : ask_offset(r, &at_end);
         }
         right = right && follow_on(r, &patience, &raw);
         if (right && r->in.ahead.size == 0)
