@@ -2,11 +2,13 @@
 
 #include "import/address.h"
 
+#include <errno.h>
 #include <hiredis/hiredis.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/time.h>
 
+#include "import/input.h"
 #include "import/tunnel.h"
 
 #define PORT_DEFAULT 6379
@@ -113,7 +115,7 @@ static bool log_in(struct redisContext *c, const struct address *a, struct error
                                          (a->may_be_open && tells_no_password(reply)));
     if (!is_in)
         (void)!fail(e, STATUS_INVALID, "%s:%d does not let us in: %s%s", a->host, a->port,
-                    reply == NULL ? c->errstr : reply->str,
+                    reply == NULL ? address_failure(c) : reply->str,
                     reply != NULL || a->is_secure ? "" : " (if it speaks TLS there: rediss://)");
     freeReplyObject(reply);
     return is_in;
@@ -153,9 +155,14 @@ struct redisContext *address_connect(const struct address *a, struct error *e)
     return NULL;
 }
 
+const char *address_failure(const struct redisContext *c)
+{
+    return strcmp(c->errstr, strerror(EAGAIN)) == 0 ? TIMEOUT_TEXT : c->errstr;
+}
+
 const char *address_why_not(const struct redisContext *c, const struct redisReply *reply)
 {
-    return reply == NULL                      ? c->errstr
+    return reply == NULL                      ? address_failure(c)
            : reply->type == REDIS_REPLY_ERROR ? reply->str
                                               : "an unexpected reply";
 }

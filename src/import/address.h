@@ -30,6 +30,8 @@ bool is_address(const char *text);
 enum status address_parse(const char *text, const char *secret, struct address *a, struct error *e);
 /* Connected and logged in; NULL: e says why. */
 struct redisContext *address_connect(const struct address *a, struct error *e);
+/* Why the connection is broken. */
+const char *address_failure(const struct redisContext *c);
 /* Why reply, which may be NULL, is not what was asked for. */
 const char *address_why_not(const struct redisContext *c, const struct redisReply *reply);
 

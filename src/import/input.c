@@ -68,7 +68,7 @@ static bool fill(struct input *in)
         got = read(in->fd, room, READ_SIZE);
     while (got < 0 && errno == EINTR);
     if (got < 0)
-        return input_fail(in, "cannot read: %s", strerror(errno));
+        return input_fail(in, "cannot read: %s", errno == EAGAIN ? TIMEOUT_TEXT : strerror(errno));
     buf_commit(&in->ahead, (size_t)got);
     return got > 0;
 }

@@ -7,6 +7,9 @@
 
 #include "base/buf.h"
 
+/* In place of the system's words for EAGAIN, which a socket gives when its time is over. */
+#define TIMEOUT_TEXT "no answer in time: the server is frozen, overloaded, or cut off"
+
 struct input {
     int fd;
     const char *name;  /* for messages; borrowed */

@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "import/address.h"
+
 static bool stop(struct error *e, const char *format, const char *detail)
 {
     if (e->status == STATUS_OK)
@@ -40,8 +42,8 @@ static bool introduce(redisContext *c, bool wants_stream, struct error *e)
         const bool is_gone = reply == NULL;
         freeReplyObject(reply);
         if (is_gone)
-            return stop(e, "the source ended the connection: %s (if it speaks TLS there, its host "
-                        "is rediss://HOST)", c->errstr);
+            return stop(e, "the connection to the source is lost: %s (if it speaks TLS there, its "
+                        "host is rediss://HOST)", address_failure(c));
     }
     return true;
 }

@@ -72,6 +72,11 @@ static bool stop(struct replica *r, const char *format, const char *detail)
     return false;
 }
 
+static bool lose_source(struct replica *r)
+{
+    return stop(r, "the connection to the source is lost: %s", address_failure(r->c));
+}
+
 /* --- whether it is a source ------------------------------------------------------------------- */
 
 /* What is sent would come back: with --follow for ever. id: of replication; may be empty. */
@@ -286,7 +291,7 @@ static bool take_key(struct replica *r, uint32_t db, const redisReply *name, uin
     bool right = redisGetReply(r->c, (void **)&payload) == REDIS_OK &&
                  redisGetReply(r->c, (void **)&ttl) == REDIS_OK;
     if (!right)
-        stop(r, "the source ended the connection: %s", r->c->errstr);
+        lose_source(r);
     else if (payload->type == REDIS_REPLY_ERROR || ttl->type != REDIS_REPLY_INTEGER)
         right = stop(r, "the source does not give its keys: %s",
                      payload->type == REDIS_REPLY_ERROR ? payload->str : ttl->str);
@@ -349,7 +354,7 @@ static bool scan_part(struct replica *r, uint32_t db, char cursor[static 32])
 static bool scan_libraries(struct replica *r)
 {
     redisReply *reply = redisCommand(r->c, "FUNCTION LIST WITHCODE");
-    bool right = reply != NULL || stop(r, "the source ended the connection: %s", r->c->errstr);
+    bool right = reply != NULL || lose_source(r);
     for (size_t i = 0; right && reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
         const redisReply *library = reply->element[i];
         for (size_t j = 0; right && j + 1 < library->elements; j += 2)

@@ -263,7 +263,7 @@ static bool reconnect(struct target *t)
     struct request *waiting = xmalloc(t->lane->count * sizeof(*waiting) + 1);
     const size_t count = t->lane->count;
     char why[128];
-    snprintf(why, sizeof(why), "%s", t->lane->c->errstr);
+    snprintf(why, sizeof(why), "%s", address_failure(t->lane->c));
     for (size_t i = 0; i < count; i++)
         waiting[i] = t->lane->window[(t->lane->first + i) % WINDOW];
     t->lane->count = t->lane->bytes = 0;
@@ -719,7 +719,7 @@ struct target *target_new(const struct target_options *options, struct error *e)
             return t;
         /* Patience is for a node that has served: this may be the wrong port. */
         (void)!fail(e, STATUS_IO, "%s:%d does not answer: %s%s", t->o.address.host,
-                    t->o.address.port, t->lane->c->errstr,
+                    t->o.address.port, address_failure(t->lane->c),
                     t->o.address.is_secure ? "" : " (if it speaks TLS there: rediss://)");
     }
     target_free(t);
