@@ -18,6 +18,7 @@
 #define KEYS_AT_ONCE 256
 #define BYTES_AT_ONCE ((long long)16 << 20) /* of values that wait for their replies */
 #define TRIES_MAX 8                         /* of a key that is written to each time */
+#define NOTES_SIZE_MAX 16384                /* bytes of a reply about single keys */
 #define NO_KEY (-2)                         /* as PTTL says it */
 
 struct key {
@@ -39,7 +40,12 @@ struct mover {
     bool is_ready;   /* target is this job's */
     bool has_sent;   /* and has taken a key */
     bool is_refused; /* by this node: the next key would fare no better, and may wait as long */
-    struct buf said; /* the first thing that went wrong, as an error reply */
+    struct buf said; /* what has ended the job, as an error reply */
+
+    /* Of single keys, which keep no others: */
+    struct buf notes; /* each with "; " in front */
+    size_t refusals;  /* by the target; the first has a note */
+    size_t unnamed;   /* notes that had no room */
 };
 
 /* --- what went wrong -------------------------------------------------------------------------- */
@@ -54,6 +60,36 @@ __attribute__((format(printf, 2, 3))) static bool stop(struct mover *m, const ch
     if (m->said.size == 0)
         buf_append_string(&m->said, text);
     return false;
+}
+
+__attribute__((format(printf, 2, 3))) static bool note(struct mover *m, const char *format, ...)
+{
+    char text[512];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    if (m->notes.size < NOTES_SIZE_MAX)
+        buf_printf(&m->notes, "; %s", text);
+    else
+        m->unnamed++;
+    return false;
+}
+
+/* The code of the reply is that of what has ended the job: it tells where the keys may be. */
+static void add_notes(struct mover *m)
+{
+    if (m->notes.size == 0)
+        return;
+    if (m->said.size == 0) {
+        buf_append_string(&m->said, "ERR");
+        buf_consume(&m->notes, strlen(";"));
+    }
+    buf_append_bytes(&m->said, buf_bytes(&m->notes));
+    if (m->refusals > 1)
+        buf_printf(&m->said, "; the target refused %zu keys in all", m->refusals);
+    if (m->unnamed > 0)
+        buf_printf(&m->said, "; %zu more keys are not named", m->unnamed);
 }
 
 /* Its own code, such as CLUSTERDOWN, would tell the client that nothing was done. */
@@ -73,7 +109,7 @@ static void drop_target(struct mover *m)
 
 static bool lost_target(struct mover *m, const char *what)
 {
-    stop(m, "IOERR error or timeout %s to target instance: %s", what, m->target->errstr);
+    stop(m, "IOERR error or timeout %s to target instance: %s", what, address_failure(m->target));
     drop_target(m);
     return false;
 }
@@ -309,6 +345,19 @@ static bool send_key(struct mover *m, const struct key *k)
     return redisAppendCommandArgv(m->target, m->replaces ? 5 : 4, words, sizes) == REDIS_OK;
 }
 
+/* False: the reply is none to RESTORE, so that nothing is known of the key. */
+static bool take_answer(struct mover *m, struct key *k, const redisReply *reply)
+{
+    k->is_sent = reply->type == REDIS_REPLY_STATUS && strcmp(reply->str, "OK") == 0;
+    m->has_sent = m->has_sent || k->is_sent;
+    if (reply->type != REDIS_REPLY_ERROR)
+        return k->is_sent ||
+               stop(m, "IOERR the target answers RESTORE with neither OK nor an error");
+    if (m->refusals++ == 0)
+        note(m, "Target instance replied with error: %s (key '%.100s')", reply->str, k->name->str);
+    return true;
+}
+
 /* False: the connection is gone. What one key meets does not keep the others. */
 static bool send_keys(struct mover *m, struct key *keys, size_t count)
 {
@@ -323,12 +372,12 @@ static bool send_keys(struct mover *m, struct key *keys, size_t count)
             continue;
         if (redisGetReply(m->target, (void **)&reply) != REDIS_OK)
             return lost_target(m, "reading");
-        keys[i].is_sent = reply->type != REDIS_REPLY_ERROR;
-        m->has_sent = m->has_sent || keys[i].is_sent;
-        if (!keys[i].is_sent)
-            stop(m, "ERR Target instance replied with error: %s (key '%.100s')", reply->str,
-                 keys[i].name->str);
+        const bool is_answer = take_answer(m, &keys[i], reply);
         freeReplyObject(reply);
+        if (!is_answer) {
+            drop_target(m);
+            return false;
+        }
     }
     return true;
 }
@@ -358,13 +407,13 @@ static bool settle(struct mover *m, struct key *k)
             return false;
         k->is_sent = is_same && !m->replaces;
         if (k->value == NULL && (deadline < 0 || (uint64_t)deadline > clock_wall_ms()))
-            return stop(m,
-                        "ERR key '%.100s' was deleted while it was sent: the target has the "
+            return note(m,
+                        "key '%.100s' was deleted while it was sent: the target has the "
                         "value from before",
                         k->name->str);
         if (k->value != NULL && !k->is_sent && !m->replaces)
-            return stop(m,
-                        "ERR key '%.100s' was written to while it was sent: it stays, and the "
+            return note(m,
+                        "key '%.100s' was written to while it was sent: it stays, and the "
                         "target has the value from before. MIGRATE it again with REPLACE",
                         k->name->str);
         if (k->value != NULL && !k->is_sent && !send_keys(m, k, 1))
@@ -375,8 +424,8 @@ static bool settle(struct mover *m, struct key *k)
         if (k->value == NULL)
             return true;
     }
-    return stop(m,
-                "ERR key '%.100s' is written to each time that it is sent, or the target is "
+    return note(m,
+                "key '%.100s' is written to each time that it is sent, or the target is "
                 "this very cluster: it stays",
                 k->name->str);
 }
@@ -438,8 +487,9 @@ static void move_all(struct mover *m)
             if (keys[i].value != NULL)
                 freeReplyObject(keys[i].value);
     }
-    if (m->said.size > 0 && m->node->err == 0 && tell_node(m, "UNWATCH", NULL))
+    if (m->said.size + m->notes.size > 0 && m->node->err == 0 && tell_node(m, "UNWATCH", NULL))
         pass_over(m, 1);
+    add_notes(m);
 }
 
 /* --- all of it -------------------------------------------------------------------------------- */
@@ -457,7 +507,9 @@ int mover_main(void)
         m.copies = *word(&m, MOVER_COPY) != '\0';
         m.replaces = *word(&m, MOVER_REPLACE) != '\0';
         m.any = m.is_ready = m.has_sent = m.is_refused = false;
+        m.refusals = m.unnamed = 0;
         buf_reset(&m.said);
+        buf_reset(&m.notes);
         move_all(&m);
         const struct bytes said = m.said.size > 0 ? buf_bytes(&m.said)
                                   : m.any         ? BYTES("OK")

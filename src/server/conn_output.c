@@ -31,6 +31,9 @@ void conn_note_output(struct conn *c)
 /* What an UNSUBSCRIBE confirms is a reply, not messages that the client is too slow for. */
 static const struct output_limit *limit_of(const struct conn *c)
 {
+    static const struct output_limit none;
+    if (c->is_mover) /* it reads whole values for MIGRATE, and is no client */
+        return &none;
     const enum client_class kind = c->subscriber.is_leaving ? CLIENT_NORMAL : conn_class(c);
     return &c->server->config.output_limits[kind];
 }

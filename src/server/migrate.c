@@ -176,7 +176,7 @@ static bool parse_options(struct exec *x, struct migration *m)
             m->user = x->args[++i];
             m->password = x->args[++i];
         } else if (arg_is(x, i, "keys")) {
-            if (x->args[3].size == 0 && i + 1 < x->arg_count)
+            if (x->args[3].size == 0)
                 return true;
             reply_error(x, "ERR When using MIGRATE KEYS option, the key argument must be set to "
                            "the empty string");
@@ -207,7 +207,7 @@ static bool parse(struct exec *x, struct migration *m)
 
 /* As import/mover.h names the words. */
 static void write_job(const struct server *s, const struct exec *x, const struct migration *m,
-                      struct buf *to)
+                      const struct key_list *keys, struct buf *to)
 {
     char digits[INT64_DIGITS];
     const struct bytes words[] = {m->host,
@@ -218,14 +218,12 @@ static void write_job(const struct server *s, const struct exec *x, const struct
                                   m->replaces ? BYTES("replace") : BYTES_NONE,
                                   m->user,
                                   m->password};
-    struct key_list keys;
-    CHECK(keyspec_extract(x, &keys));
-    resp_array(to, CHILD_TLS_WORDS + ARRAY_COUNT(words) + keys.count);
+    resp_array(to, CHILD_TLS_WORDS + ARRAY_COUNT(words) + keys->count);
     child_tell_tls(s, to);
     for (size_t i = 0; i < ARRAY_COUNT(words); i++)
         resp_bulk(to, words[i]);
-    for (size_t i = 0; i < keys.count; i++)
-        resp_bulk(to, x->args[keys.keys[i].position]);
+    for (size_t i = 0; i < keys->count; i++)
+        resp_bulk(to, x->args[keys->keys[i].position]);
 }
 
 void local_migrate(struct server *s, struct conn *c, struct exec *x)
@@ -238,9 +236,15 @@ void local_migrate(struct server *s, struct conn *c, struct exec *x)
         reply_error(x, "READONLY You can't write against a read only replica.");
         return;
     }
+    struct key_list keys;
+    CHECK(keyspec_extract(x, &keys));
+    if (keys.count == 0) {
+        reply_simple(x, "NOKEY");
+        return;
+    }
     struct pending *p = pending_new(s, x, PENDING_MOVE, finish);
     p->lines = xcalloc(1, sizeof(*p->lines));
     p->line_count = 1;
-    write_job(s, x, &m, &p->lines[0]);
+    write_job(s, x, &m, &keys, &p->lines[0]);
     hand_out(s);
 }

@@ -121,7 +121,7 @@ def a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody() -> None:
             node.call("SET", "others", "go on")
             served += 1
         assert served > 3 and len(answers) == 20, (served, answers)
-        assert all(answer.startswith("IOERR") for answer in answers), answers
+        assert all(answer.startswith("IOERR") and "no answer in time" in answer for answer in answers), answers
         assert len(node.call("KEYS", "k:*")) == 40
         target.process.send_signal(signal.SIGCONT)
         target.client.call("FLUSHALL")
@@ -362,10 +362,63 @@ def keys_leave_a_node_at_maxmemory() -> None:
         assert node.call("MGET", "a", "b") == [value, None]
 
 
+def one_refused_key_hides_nothing_else() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as target:
+        cluster.form()
+        node = cluster.nodes[0]
+        client = Client(node.address)
+        node.call("MSET", "taken", 1, "used", 1, "popped", 1, "written", 1, "plain", 1)
+        target.client.call("MSET", "taken", 2, "used", 2)
+        hold(target, (client, ("", "KEYS", "taken", "used", "popped", "written", "plain")))
+        node.call("DEL", "popped")
+        node.call("INCR", "written")
+        target.client.call("CLIENT", "UNPAUSE")
+        answer = answer_to(client)
+        assert answer.startswith("ERR Target instance replied with error: BUSYKEY"), answer
+        assert all(part in answer for part in ("'popped' was deleted", "'written' was written", "refused 2 keys")), answer
+        assert node.call("MGET", "taken", "used", "written", "plain") == [b"1", b"1", b"2", None]
+        assert client.call("MIGRATE", *target.address, "written", 0, 5000, "REPLACE") == b"OK"
+
+        many = range(256)
+        node.call("MSET", *(word for key in many for word in (key, 1)))
+        hold(target, (client, ("", "KEYS", *many)))
+        node.call("DEL", *many)
+        target.client.call("CLIENT", "UNPAUSE")
+        answer = answer_to(client)
+        assert answer.endswith("; %d more keys are not named" % (len(many) - answer.count("was deleted"))), answer[-200:]
+
+
+def what_a_target_has_not_confirmed_stays_and_is_an_io_error() -> None:
+    with Cluster(1, namespaces=False) as cluster, socket.create_server(("127.0.0.1", 0)) as listener:
+        cluster.form()
+        client = Client(cluster.nodes[0].address)
+        client.call("MSET", "a", 1, "b", 1, "c", 1)
+        for replies, told in ((b"-BUSYKEY it is there\r\n+OK\r\n", "BUSYKEY"), (b"$-1\r\n" * 3, "neither OK nor")):
+            client.send("MIGRATE", *listener.getsockname(), "", 0, 60000, "KEYS", "a", "b", "c")
+            with listener.accept()[0] as target:
+                target.sendall(b"+OK\r\n" + replies)
+                target.shutdown(socket.SHUT_WR)
+                answer = answer_to(client)
+            assert answer.startswith("IOERR") and told in answer, answer
+            assert client.call("EXISTS", "a", "b", "c") == 3
+
+
+def no_keys_are_none_and_large_ones_are_no_client_s_output() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as target:
+        cluster.form()
+        node, value = cluster.nodes[0], os.urandom(4 << 20)
+        node.call("MSET", "", 1, "large", value)
+        node.call("CONFIG", "SET", "client-output-buffer-limit", "normal 1mb 0 0")
+        assert node.call("MIGRATE", *target.address, "large", 0, 60000) == b"OK"
+        assert node.call("MIGRATE", *target.address, "", 0, 60000, "KEYS") == b"NOKEY"
+        assert target.client.call("MGET", "", "large") == [None, value]
+
+
 TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_does_not_move_it,
          a_target_that_hangs_or_dies_loses_no_key_and_holds_nobody, what_is_written_meanwhile_is_not_lost,
          a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused,
          a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other, a_key_that_had_to_stay_does_not_fail_the_next_copy,
          a_key_that_is_deleted_on_its_way_is_named, a_migrate_under_way_takes_no_key_of_a_followed_server,
          a_user_without_a_password_is_logged_in, keys_leave_a_node_at_maxmemory,
-         a_lost_majority_is_waited_for_once_and_not_for_each_key]
+         a_lost_majority_is_waited_for_once_and_not_for_each_key, one_refused_key_hides_nothing_else,
+         what_a_target_has_not_confirmed_stays_and_is_an_io_error, no_keys_are_none_and_large_ones_are_no_client_s_output]
