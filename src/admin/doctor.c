@@ -380,6 +380,22 @@ static void check_levels(struct doctor *d)
     }
 }
 
+static void check_source(struct doctor *d)
+{
+    const struct follow_troubles t = follow_troubles(d->s);
+    if (t.left_copy)
+        say(d, "REPLICAOF the source again, and wait for master_link_status:up; to keep the data "
+               "as it is: REPLICAOF NO ONE once more",
+            "A copy by REPLICAOF was given up: the cluster has only a part of its source's data.");
+    if (t.problem != NULL)
+        say(d, "if it stays so, mend that; the same REPLICAOF tries again at once",
+            "The cluster gets nothing from its source (REPLICAOF): %s.", t.problem);
+    if (t.excess_bytes > 0)
+        say(d, "raise maxmemory before REPLICAOF NO ONE",
+            "The source's data is %llu bytes beyond maxmemory: after REPLICAOF NO ONE %s.",
+            U(t.excess_bytes), t.evicts ? "keys are evicted" : "writes that grow are refused");
+}
+
 static void check_archive(struct doctor *d)
 {
     const struct consensus_status *status = d->status;
@@ -453,7 +469,8 @@ uint32_t doctor_find(struct server *s, doctor_says *says, void *context)
     static void (*const checks[])(struct doctor *) = {
         check_rival, check_service, check_start, check_memory, check_leader, check_members,
         check_places, check_disk, check_lag, check_clock, check_changes, check_levels,
-        check_archive, check_certificates, check_peers_tls, check_scrub, check_settings,
+        check_source, check_archive, check_certificates, check_peers_tls, check_scrub,
+        check_settings,
     };
     struct doctor d = {.s = s, .status = &s->consensus, .says = says,
                        .context = context};

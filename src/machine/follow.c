@@ -130,13 +130,15 @@ const char *follow_refusal(const struct machine *m, const struct exec *x)
 
 /* --- REPLICAOF -------------------------------------------------------------------------------- */
 
-static void leave_source(const struct follow *f)
+/* Returns whether the data is only a part of a copy. */
+static bool leave_source(const struct follow *f)
 {
     if (f->phase == FOLLOW_COPIES)
         log_warn("follow", "a copy is given up: the cluster holds only a part of the source's data",
                  "source=%s:%u", f->host, f->port);
     else if (f->is_on)
         log_info("follow", "the source is followed no more", "source=%s:%u", f->host, f->port);
+    return f->phase == FOLLOW_COPIES || f->left_copy;
 }
 
 /* The same server again keeps its place: a new password, or a second click. */
@@ -146,8 +148,8 @@ static void begin(struct run *run, const struct bytes *args)
     struct follow *f = &m->follow;
     const uint16_t port = get_le16(args[2].data);
     if (!f->is_on || f->port != port || !bytes_equal(args[1], bytes_from_string(f->host))) {
-        leave_source(f);
-        *f = (struct follow){.is_on = true, .port = port};
+        const bool left_copy = leave_source(f);
+        *f = (struct follow){.is_on = true, .port = port, .left_copy = left_copy};
         take_text(f->host, args[1]);
         waiters_end_all(run, "UNBLOCKED force unblock from blocking operation, instance state "
                              "changed (master -> replica?)");
@@ -160,12 +162,14 @@ static void begin(struct run *run, const struct bytes *args)
     keyspace_set_due(m->keyspace, DUE_IS_HIDDEN);
 }
 
+/* Said once more, it accepts a part of a copy. */
 static void end(struct machine *m)
 {
-    leave_source(&m->follow);
+    const bool left_copy = m->follow.is_on && leave_source(&m->follow);
     if (m->follow.is_on)
         keyspace_system_del(m->keyspace, ROW);
     follow_load(m);
+    m->follow.left_copy = left_copy;
 }
 
 /* --- what the reader sends -------------------------------------------------------------------- */
@@ -193,6 +197,7 @@ static void place(struct machine *m, const struct bytes *args)
         f->db = 0;
     f->has_backlog = f->catches_up = follow_is_copying(f);
     f->phase = *bytes_data(args[1]);
+    f->left_copy = false;
     f->offset = get_le64(args[3].data);
     take_text(f->id, args[2]);
     f->problem[0] = '\0';

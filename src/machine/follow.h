@@ -73,6 +73,7 @@ struct follow {
     uint64_t asked;       /* run, as the last REPLICAOF set it; 0: unknown */
     uint64_t reader_node; /* that sent the last batch; 0: unknown */
     bool has_backlog;     /* its reader had more */
+    bool left_copy;       /* the data is a part of a copy that was given up; also if !is_on */
     bool catches_up;      /* with the writes during the copy; until a PLACE or a short batch */
 };
 

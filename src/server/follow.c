@@ -7,6 +7,8 @@
 #include "base/encode.h"
 #include "base/log.h"
 #include "command/acl_user.h"
+#include "command/settings.h"
+#include "keyspace/keyspace.h"
 #include "machine/follow.h"
 #include "resp/resp_write.h"
 #include "server/local.h"
@@ -172,6 +174,20 @@ bool follow_info(struct server *s, struct buf *to)
                    "replica_announced:1\r\n",
                syncs, offset, offset);
     return true;
+}
+
+struct follow_troubles follow_troubles(struct server *s)
+{
+    if (s->shard == NULL)
+        return (struct follow_troubles){0};
+    const struct follow *f = machine_follow(shard_machine(s->shard));
+    const uint64_t used = keyspace_used_bytes(shard_keyspace(s->shard));
+    const uint64_t limit = s->settings->maxmemory;
+    return (struct follow_troubles){
+        .left_copy = f->left_copy,
+        .problem = f->problem[0] != '\0' ? f->problem : NULL,
+        .excess_bytes = f->is_on && limit > 0 && used > limit ? used - limit : 0,
+        .evicts = settings_evict(s->settings)};
 }
 
 /* --- REPLICAOF -------------------------------------------------------------------------------- */

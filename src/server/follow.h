@@ -37,4 +37,13 @@ const struct follow *follow_source(struct server *s);
 /* Its part of INFO replication, from "role" on; false: none. */
 bool follow_info(struct server *s, struct buf *to);
 
+/* What an operator should know before, or after, the cut-over. */
+struct follow_troubles {
+    bool left_copy;        /* a copy was given up in its middle; a restart may forget that */
+    const char *problem;   /* why nothing comes; NULL: none */
+    uint64_t excess_bytes; /* beyond maxmemory, which holds again after NO ONE, */
+    bool evicts;           /* by eviction */
+};
+struct follow_troubles follow_troubles(struct server *s);
+
 #endif

@@ -37,6 +37,41 @@ def half_a_copy_is_not_saved() -> None:
         wait_until(lambda: "only a part of the source's data" in node.log_tail(100), "the log does not tell")
 
 
+def the_doctor_knows_of_half_a_copy_and_of_too_much_data() -> None:
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *OPTIONS, "--rdbcompression", "no") as source:
+        cluster.form()
+        node = cluster.nodes[0]
+
+        def tells(words: str) -> bool:
+            return words in node.call("RAFT", "DOCTOR").decode()
+
+        def begin_copy() -> None:
+            source.client.call("CONFIG", "SET", "rdb-key-save-delay", 50000)
+            node.call("REPLICAOF", *source.address)
+            wait_until(lambda: refusal(node, "DBSIZE").startswith("LOADING"), "no copy begins")
+
+        source.client.call("DEBUG", "POPULATE", 500, "key", 20000)
+        begin_copy()
+        node.call("REPLICAOF", "NO", "ONE")
+        assert tells("only a part")
+        node.call("REPLICAOF", "NO", "ONE")
+        assert not tells("only a part")
+        begin_copy()
+        node.call("REPLICAOF", "127.0.0.1", 1)
+        assert tells("only a part")
+
+        source.client.call("CONFIG", "SET", "rdb-key-save-delay", 0)
+        node.call("REPLICAOF", *source.address)
+        wait_until(lambda: is_connected(node), "it does not follow")
+        assert not tells("REPLICAOF")
+        node.call("CONFIG", "SET", "maxmemory", "1mb")
+        assert tells("after REPLICAOF NO ONE writes that grow are refused")
+        node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        assert tells("after REPLICAOF NO ONE keys are evicted")
+        node.call("REPLICAOF", "NO", "ONE")
+        assert not tells("REPLICAOF")
+
+
 def begin_copy_while_backup_waits(at: str) -> None:
     with Cluster(1, namespaces=False) as cluster, Source(sources()[0], *OPTIONS, "--rdbcompression", "no") as source:
         node = cluster.nodes[0]
@@ -88,4 +123,4 @@ def what_is_restored_is_not_replaced_by_the_source() -> None:
 
 
 TESTS = [half_a_copy_is_not_saved, a_copy_that_begins_during_a_backup_is_not_backed_up,
-         what_is_restored_is_not_replaced_by_the_source]
+         what_is_restored_is_not_replaced_by_the_source, the_doctor_knows_of_half_a_copy_and_of_too_much_data]

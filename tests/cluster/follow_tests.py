@@ -164,6 +164,7 @@ def what_hinders_a_cluster_to_follow_is_told() -> None:
         source.client.call("SELECT", 20)
         source.client.call("SET", "far", 1)
         wait_until(lambda: "more databases" in problem(), "no word of the databases")
+        assert b"more databases" in node.call("RAFT", "DOCTOR")
         assert node.call("REPLICAOF", "NO", "ONE") == b"OK"
         assert node.call("SET", "a", 2) == b"OK"
 
