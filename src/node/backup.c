@@ -270,6 +270,9 @@ static const char *refusal(const struct consensus *c)
     return NULL;
 }
 
+#define NO_LEADER_TEXT " (this node had no leader: acknowledged writes may be missing)"
+#define BEHIND_TEXT " (this node was behind the others: acknowledged writes may be missing)"
+
 void backup_admin(struct consensus *c, struct admin *admin)
 {
     const char *why = refusal(c);
@@ -280,7 +283,7 @@ void backup_admin(struct consensus *c, struct admin *admin)
     struct backup *b = &c->backup;
     struct raft_status at;
     raft_status(c->raft, &at);
-    b->had_no_leader = at.leader == 0;
+    b->warning = at.leader == 0 ? NO_LEADER_TEXT : admin->is_behind ? BEHIND_TEXT : "";
     b->admin = admin;
     b->reserve = c->o.disk_reserve;
     b->begun_us = b->budget_us = c->now_us;
@@ -310,8 +313,6 @@ static void answer(struct consensus *c, bool ok, const char *text)
     segment_task_clear(&b->log);
 }
 
-#define NO_LEADER_TEXT " (this node had no leader: acknowledged writes may be missing)"
-
 static void made(struct consensus *c)
 {
     struct backup *b = &c->backup;
@@ -323,7 +324,7 @@ static void made(struct consensus *c)
     snprintf(text, sizeof(text), "OK backup=%06" PRIu64 " index=%" PRIu64 " state=%" PRIu64
              " bytes=%" PRIu64 " shared=%" PRIu64 " ms=%" PRIu64 "%s", b->writer.number,
              m->last_index, m->index, b->writer.bytes, b->writer.shared_bytes,
-             (c->now_us - b->begun_us) / 1000, b->had_no_leader ? NO_LEADER_TEXT : "");
+             (c->now_us - b->begun_us) / 1000, b->warning);
     backup_end(&b->writer, true);
     answer(c, true, text);
 }

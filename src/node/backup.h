@@ -56,7 +56,7 @@ struct backup {
     struct job drop; /* of the checkpoint, beside a job that may hang */
     bool drop_runs;
     uint64_t room_us;   /* when the node's disk last had room behind the checkpoint; 0: never */
-    bool had_no_leader; /* when it was asked: it may not have known what is committed */
+    const char *warning; /* behind the reply: it may not have known what is committed */
     struct snapshot_place place;
     uint64_t reserve; /* bytes that stay free */
     raft_index flush_to; /* what the state holds at least */

@@ -116,7 +116,8 @@ struct admin {
     char host[256];
     uint16_t port;
     char path[ADMIN_PATH_MAX];
-    void *context; /* the server's own */
+    bool is_behind; /* ADMIN_BACKUP: acknowledged writes may be missing here */
+    void *context;  /* the server's own */
     bool ok;
     char text[ADMIN_TEXT_MAX]; /* "OK", or an error that says what to do */
     uint64_t index;            /* ADMIN_SAVE_RDB: the last entry whose changes the file has */

@@ -235,6 +235,11 @@ void rdb_save_admin(struct consensus *c, struct admin *admin)
         admin_answer(c, admin, false, e.text);
         return;
     }
+    struct raft_status at;
+    raft_status(c->raft, &at);
+    if (at.leader == 0)
+        log_warn("consensus", "a save without a leader lacks what other nodes have written since",
+                 "last_entry=%" PRIu64, c->commit_index);
     r->admin = admin;
     r->reserve = c->o.disk_reserve;
     r->workers = c->o.workers;

@@ -13,6 +13,7 @@
 #include "keyspace/object.h"
 #include "machine/rdb_export.h"
 #include "server/follow.h"
+#include "server/judge.h"
 #include "server/pending.h"
 #include "server/rdb_transfer.h"
 
@@ -535,6 +536,10 @@ void feed_begin(struct server *s, struct conn *c, struct exec *x)
     if (c->feed != NULL || s->shard == NULL || s->saving.is_running || follow_source(s) != NULL) {
         reply_error(x, "NOMASTERLINK this node writes an RDB file, or follows another server, or "
                        "belongs to no cluster yet: ask again");
+        return;
+    }
+    if (judge_is_behind(c)) {
+        reply_error(x, SHARD_BEHIND_TEXT);
         return;
     }
     struct feed *f = xcalloc(1, sizeof(*f));

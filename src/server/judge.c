@@ -106,6 +106,14 @@ enum judged judge_request(struct conn *c, const struct command *command, uint32_
     return has_to_do ? JUDGED_SURE : judged;
 }
 
+bool judge_is_behind(const struct conn *c)
+{
+    const struct shard_status *status = &c->server->status;
+    if (status->leader == 0 || status->role == RAFT_LEADER || status->room == ROOM_NO_FLUSH)
+        return false;
+    return c->judged == JUDGED_UNSURE || (c->judged != JUDGED_SURE && confirm_is_vain(c->server));
+}
+
 void judge_waiting(struct conn *c, size_t size)
 {
     if (c->judged == JUDGED_ASKED && c->judged_bytes == 0)

@@ -28,6 +28,10 @@ enum judged judge_request(struct conn *c, const struct command *command, uint32_
 /* The same of its size: ASKED, or the limits are known as well as may be. */
 enum judged judge_limits(struct conn *c);
 
+/* Of the request that runs: another node leads, and this one could not make sure in time that it
+ * has all that was acknowledged. One whose disk takes no flush has a better reason to give. */
+bool judge_is_behind(const struct conn *c);
+
 /* So many bytes of its input are here and wait. */
 void judge_waiting(struct conn *c, size_t size);
 /* A request of so many bytes was taken, perhaps before the answer: that is for no later one. */

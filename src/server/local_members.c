@@ -12,6 +12,7 @@
 #include "server/cluster_nodes.h"
 #include "server/follow.h"
 #include "server/node.h"
+#include "server/judge.h"
 #include "server/pending.h"
 
 #define PEER_PORT_OFFSET 10000 /* of the peer port from the clients', as a default */
@@ -117,7 +118,6 @@ void raft_promote(struct server *s, struct conn *c, struct exec *x)
 /* The consensus half says what is wrong with the directory itself. */
 void raft_backup(struct server *s, struct conn *c, struct exec *x)
 {
-    (void)c;
     struct admin what = {0};
     if (local_refuse_in_exec(x))
         return;
@@ -135,6 +135,7 @@ void raft_backup(struct server *s, struct conn *c, struct exec *x)
         return;
     }
     memcpy(what.path, dir.data, dir.size);
+    what.is_behind = judge_is_behind(c);
     submit(s, x, ADMIN_BACKUP, &what);
 }
 

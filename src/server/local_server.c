@@ -6,6 +6,7 @@
 #include "resp/resp_write.h"
 #include "server/conn.h"
 #include "server/feed.h"
+#include "server/judge.h"
 #include "server/pending.h"
 #include "server/rdb_transfer.h"
 
@@ -30,13 +31,17 @@ void local_info(struct server *s, struct conn *c, struct exec *x)
 
 /* --- SAVE and its kin ------------------------------------------------------------------------- */
 
-static bool refuse_save(struct server *s, struct exec *x)
+static bool refuse_save(struct server *s, const struct conn *c, struct exec *x)
 {
     if (s->saving.is_running)
         reply_error(x, "ERR Background save already in progress");
     else if (s->shard == NULL)
         raft_not_in_a_cluster(x);
-    return s->saving.is_running || s->shard == NULL;
+    else if (judge_is_behind(c))
+        reply_error(x, SHARD_BEHIND_TEXT);
+    else
+        return false;
+    return true;
 }
 
 static void refuse_for_room(struct exec *x)
@@ -44,9 +49,9 @@ static void refuse_for_room(struct exec *x)
     reply_error(x, "CLUSTERDOWN too much is in flight, not executed");
 }
 
-static void save_and(struct server *s, struct exec *x, local_run *finish)
+static void save_and(struct server *s, struct conn *c, struct exec *x, local_run *finish)
 {
-    if (local_refuse_in_exec(x) || refuse_save(s, x))
+    if (local_refuse_in_exec(x) || refuse_save(s, c, x))
         return;
     if (finish != NULL) /* a file follows */
         local_speak(s, x);
@@ -59,8 +64,7 @@ static void save_and(struct server *s, struct exec *x, local_run *finish)
 
 void local_save(struct server *s, struct conn *c, struct exec *x)
 {
-    (void)c;
-    save_and(s, x, NULL);
+    save_and(s, c, x, NULL);
 }
 
 void local_sync(struct server *s, struct conn *c, struct exec *x)
@@ -68,7 +72,7 @@ void local_sync(struct server *s, struct conn *c, struct exec *x)
     if (c->session.is_replica)
         feed_begin(s, c, x);
     else
-        save_and(s, x, c->session.wants_functions ? rdb_transfer_functions : rdb_transfer_begin);
+        save_and(s, c, x, c->session.wants_functions ? rdb_transfer_functions : rdb_transfer_begin);
 }
 
 /* What a replica, or redis-cli --rdb, says before it asks for data. */
@@ -144,7 +148,6 @@ static void cancel_save(struct server *s, struct exec *x)
 
 void local_bgsave(struct server *s, struct conn *c, struct exec *x)
 {
-    (void)c;
     if (x->arg_count == 2 && arg_is(x, 1, "cancel")) {
         cancel_save(s, x);
         return;
@@ -153,7 +156,7 @@ void local_bgsave(struct server *s, struct conn *c, struct exec *x)
         reply_syntax_error(x);
         return;
     }
-    if (refuse_save(s, x))
+    if (refuse_save(s, c, x))
         return;
     if (pending_save(s, NULL))
         reply_simple(x, "Background saving started");

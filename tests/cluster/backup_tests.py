@@ -10,7 +10,7 @@ import threading
 import time
 
 import shim
-from avow import Client, Cluster, ReplyError, is_sanitized, patience
+from avow import ONE_LEADER, Client, Cluster, ReplyError, is_sanitized, patience
 from disk_tests import SmallDisk, needs_mounts
 from memory_tests import resident_mb
 from snapshot_tests import OPTIONS as SMALL_LOGS
@@ -375,6 +375,43 @@ def a_backup_without_a_leader_says_what_it_may_lack():
         cluster.nodes[1].kill()
         wait_for("it still has a leader", lambda: node.info("raft")["raft_leader"] == "0")
         assert re.fullmatch(rb"OK( \w+=\d+)+ \(.*writes may be missing\)", node.call("RAFT", "BACKUP", series, timeout=120))
+
+
+def a_save_without_a_leader_warns_in_the_log() -> None:
+    with Cluster(2, namespaces=False) as cluster:
+        cluster.form()
+        leader, node = cluster.leader(), cluster.followers()[0]
+        cluster.wait_ready(node)
+        leader.kill()
+        wait_for("it still has a leader", lambda: node.info("raft")["raft_leader"] == "0")
+        assert node.call("SAVE") == b"OK"
+        wait_for("the log does not tell", lambda: "a save without a leader" in node.log_tail(100))
+
+
+def a_node_that_is_behind_saves_nothing_and_its_backup_says_so() -> None:
+    with Cluster(3, namespaces=False, steady_disk=True, options=ONE_LEADER) as cluster:
+        leader, node = cluster.nodes[0], cluster.nodes[2]
+        node.options = ["--quorum-wait-ms", "300"]
+        disk = shim.BadDisk(node)
+        cluster.form()
+        cluster.check_equal()
+        disk.set(shim.HANG, shim.SYNC, "log")
+        writer = Client(leader.address)
+        for key in range(400):
+            writer.call("SET", key, os.urandom(50000))
+        for words in (("SAVE",), ("BGSAVE",), ("SYNC",), ("PSYNC", "?", -1)):
+            try:
+                raise AssertionError("%s: %r" % (words, node.call(*words)))
+            except ReplyError as e:
+                assert str(e).startswith("LOADING this node is behind"), (words, e)
+        series, asking = cluster.directory + "/series", Client(node.address, 120)
+        asking.send("RAFT", "BACKUP", series)
+        wait_for("no backup begins", lambda: os.path.exists(series))
+        disk.heal()
+        assert asking.receive().endswith(b"behind the others: acknowledged writes may be missing)")
+        cluster.check_equal()
+        wait_for("it stays behind", lambda: node.info("raft")["raft_behind"] == "0")
+        assert node.call("SAVE") == b"OK" and os.path.getsize(node.home + "/dump.rdb") > 400 * 50000
 
 
 def the_time_of_the_last_backup_outlives_a_restart() -> None:
@@ -757,4 +794,5 @@ TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_bac
          an_archive_is_not_continued_by_a_directory_that_was_put_back, the_time_of_the_last_backup_outlives_a_restart,
          the_rate_counts_bytes_and_not_files, what_a_disk_missed_while_it_was_away_is_archived_again,
          a_gap_is_told_until_the_segments_before_it_are_removed, the_archive_of_a_new_node_begins_behind_its_snapshot,
-         a_segment_that_a_kill_left_unfinished_is_removed, a_long_archive_is_listed_in_little_memory]
+         a_segment_that_a_kill_left_unfinished_is_removed, a_long_archive_is_listed_in_little_memory,
+         a_save_without_a_leader_warns_in_the_log, a_node_that_is_behind_saves_nothing_and_its_backup_says_so]
