@@ -14,8 +14,8 @@ struct server_info {
     bool is_loading;
     bool lacks_primary; /* a replica whose link is down */
     bool has_keys;
-    bool will_evict;         /* its data is above maxmemory, and its policy gives keys up */
-    uint64_t evicted_keys;   /* since its start */
+    bool will_evict;       /* its data is above maxmemory, and its policy gives keys up */
+    uint64_t evicted_keys; /* since its start */
     bool has_offset;
     uint64_t offset;         /* of its stream of replication */
     char replication_id[41]; /* the same on a primary and its replicas, and on all nodes of ours */

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/panic.h"
 #include "import/address.h"
 #include "import/psync.h"
 #include "import/tunnel.h"
@@ -20,6 +21,7 @@ static int listen_silently(struct address *a)
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof(at);
     const int fd = socket(AF_INET, SOCK_STREAM, 0);
+    CHECK(fd >= 0);
     assert_int_equal(bind(fd, (struct sockaddr *)&at, size), 0);
     assert_int_equal(listen(fd, 4), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &size), 0);
