@@ -133,6 +133,11 @@ bool arg_is_at(struct exec *x, uint32_t n, const char *word, uint32_t level)
     return x->level >= level;
 }
 
+bool args_are_of_source(const struct exec *x)
+{
+    return x->is_replayed && x->level >= ARGS_LEVEL_OF_SOURCE;
+}
+
 bool open_key(struct exec *x, uint32_t n, enum type type, struct object *o)
 {
     object_open(x->keyspace, x->db, x->args[n], o);

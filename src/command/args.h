@@ -25,6 +25,11 @@ bool arg_is(const struct exec *x, uint32_t n, const char *word);
  * reply_syntax_error() says why. */
 bool arg_is_at(struct exec *x, uint32_t n, const char *word, uint32_t level);
 
+/* Whether another server has run the command already, so that it is also taken in forms that are
+ * refused from clients. From feature level ARGS_LEVEL_OF_SOURCE on. */
+#define ARGS_LEVEL_OF_SOURCE 23
+bool args_are_of_source(const struct exec *x);
+
 /* Redis's string2d: the whole of b is a number in strtod's form, without spaces; no NaN. */
 bool bytes_to_double(struct bytes b, double *value);
 

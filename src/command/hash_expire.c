@@ -4,6 +4,7 @@
  * ever meets a field that is past its deadline. */
 
 #include "command/hash.h"
+#include "command/rdb.h"
 #include "command/table.h"
 
 #define DEADLINE_MAX ((int64_t)1 << 46) /* ms; Redis's own bound, and below it */
@@ -25,8 +26,14 @@ static bool arg_field_deadline(struct exec *x, uint32_t n, bool seconds, bool re
         reply_error(x, "ERR invalid expire time, must be >= 0");
         return false;
     }
-    if (*when <= DEADLINE_MAX / (seconds ? 1000 : 1)) {
-        *when = *when * (seconds ? 1000 : 1) + now;
+    const int64_t unit = seconds ? 1000 : 1;
+    if (args_are_of_source(x)) { /* lowered as in a full copy */
+        const int64_t latest = RDB_FIELD_DEADLINE_MAX;
+        *when = MIN(MIN(*when, latest) * unit + now, latest);
+        return true;
+    }
+    if (*when <= DEADLINE_MAX / unit) {
+        *when = *when * unit + now;
         if (*when < DEADLINE_MAX)
             return true;
     }
@@ -426,7 +433,7 @@ static bool parse_one_expiry(struct exec *x, uint32_t n, struct field_request *r
         reply_unknown_argument(x, n);
         return false;
     }
-    if (had_one) {
+    if (had_one && !(is_word && e.what == r->expiry.what && args_are_of_source(x))) {
         reply_errorf(x, "ERR Only one of EX, PX, EXAT, PXAT or %s arguments can be specified",
                      sets ? "KEEPTTL" : "PERSIST");
         return false;
@@ -437,9 +444,11 @@ static bool parse_one_expiry(struct exec *x, uint32_t n, struct field_request *r
 
 static bool parse_field_request(struct exec *x, struct field_request *r)
 {
+    uint32_t words;
+    uint32_t last_expiry = 0; /* of a source: Valkey takes several, and reads only that one */
     for (uint32_t n = 2; n < x->arg_count;) {
         bool is_condition = false;
-        uint32_t words = 1;
+        words = 1;
         if (arg_is(x, n, "fields")) {
             if (x->level < LEVEL_ANY_ORDER)
                 return parse_last_pairs(x, n, r);
@@ -454,10 +463,16 @@ static bool parse_field_request(struct exec *x, struct field_request *r)
         }
         if (r->fields.step == 2 && !parse_field_condition(x, n, r, &is_condition))
             return false;
-        if (!is_condition && !parse_one_expiry(x, n, r, &words))
+        if (args_are_of_source(x) && is_expiry(x, n)) {
+            last_expiry = n;
+            words = 2;
+        } else if (!is_condition && !parse_one_expiry(x, n, r, &words)) {
             return false;
+        }
         n += words;
     }
+    if (last_expiry != 0 && !parse_one_expiry(x, last_expiry, r, &words))
+        return false;
     if (r->fields.first == 0)
         reply_wrong_arity(x);
     return r->fields.first != 0;

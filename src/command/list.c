@@ -269,7 +269,9 @@ static void lset(struct exec *x)
     if (list.type == TYPE_NONE) {
         reply_no_such_key(x);
     } else if (arg_int64(x, 2, &number)) {
-        if (list_index(&list, number, &index)) {
+        /* Redis 8 and Valkey heed only the low 32 bits, and pass on all. */
+        if (list_index(&list, number, &index) ||
+            (args_are_of_source(x) && list_index(&list, (int32_t)number, &index))) {
             list_replace(x, &list, list_position(&list, index), x->args[3]);
             changed(x, &list, EVENT_LIST, "lset");
             reply_ok(x);

@@ -35,6 +35,7 @@ struct settings;
 #define RDB_LEVEL_BOUNDS 21 /* for deadlines of fields, and what one string unpacks to */
 #define RDB_LEVEL_TEMPLATES 22 /* hashes that have one, and payloads without a checksum */
 #define RDB_FOOTER_SIZE 10
+#define RDB_FIELD_DEADLINE_MAX (((uint64_t)1 << 48) - 1) /* Redis loads no later; Valkey has them */
 
 struct rdb_limits {
     uint32_t level; /* feature level: which payloads are known */

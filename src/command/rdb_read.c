@@ -18,7 +18,6 @@
 #define SCORE_INFINITE 254
 #define SCORE_NAN 253
 #define SCORE_TEXT_MAX 128 /* the longest that Redis looks at */
-#define FIELD_DEADLINE_MAX (((uint64_t)1 << 48) - 1) /* Redis loads no later one; Valkey has them */
 
 bool rdb_give_up(struct rdb_source *s, enum rdb_result result)
 {
@@ -176,7 +175,7 @@ static bool add_timed(struct rdb_source *s, const struct bytes pair[static 2], u
     if (!rdb_corrupt_unless(s, deadline <= INT64_MAX) || !rdb_add(s, pair[0]))
         return false;
     if (s->limits->level >= RDB_LEVEL_BOUNDS)
-        deadline = MIN(deadline, FIELD_DEADLINE_MAX);
+        deadline = MIN(deadline, RDB_FIELD_DEADLINE_MAX);
     v->deadlines[v->count - 1] = deadline;
     return rdb_add(s, pair[1]);
 }

@@ -109,6 +109,9 @@ static bool parse_options(struct exec *x, uint32_t n, bool is_set, struct set_op
         const struct set_word *word = find_word(x, n, is_set);
         if (word == NULL && is_set && take_condition(x, &n, o))
             continue;
+        /* Of "EX 1 EX 2" a source passes on "EX 1 PXAT t". */
+        if (word != NULL && (word->flag & SET_EXPIRY) && args_are_of_source(x))
+            o->flags &= ~(uint32_t)SET_EXPIRY;
         if (word == NULL || (o->flags & word->excludes) ||
             (word->has_value && n + 1 == x->arg_count)) {
             reply_syntax_error(x);

@@ -116,6 +116,61 @@ static void what_a_source_passes_on_beside_writes_runs_from_its_level_on(void **
     world_clear(&w);
 }
 
+static const char *apply_line(struct world *w, uint64_t run_number, const char *line)
+{
+    struct buf words = {0}, request = {0};
+    unsigned count = 0;
+    for (size_t size; *line != '\0'; line += size + (line[size] == ' '), count++) {
+        size = strcspn(line, " ");
+        buf_printf(&words, "$%zu\r\n%.*s\r\n", size, (int)size, line);
+    }
+    buf_printf(&request, "*%u\r\n", count);
+    buf_append_bytes(&request, buf_bytes(&words));
+    const struct bytes commands = buf_bytes(&request);
+    const char *reply =
+        follow_op(w, FOLLOW_APPLY, run_number, machine_follow(w->m)->offset, &commands, 1);
+    buf_clear(&words);
+    buf_clear(&request);
+    return reply;
+}
+
+#define YEAR_2100 "4102444800000"
+#define FIELD_ENDS(ms) "HPEXPIRETIME h FIELDS 1 f", "*1\r\n:" ms "\r\n"
+
+/* As Redis 8.8 or Valkey 9.1 send them. */
+static void odd_forms_are_taken_from_a_source_alone_from_level_23_on(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *sent, *question, *answer;
+    } cases[] = {
+        {"MSETEX 1 k v EX 0 PXAT " YEAR_2100, "PEXPIRETIME k", ":" YEAR_2100 "\r\n"},
+        {"HPEXPIREAT h 70368744177664 FIELDS 1 f", FIELD_ENDS("70368744177664")},
+        {"HPEXPIREAT h 9223372036854775807 FIELDS 1 f", FIELD_ENDS("281474976710655")},
+        {"HSETEX h PXAT 70368744178000 FIELDS 1 f v", FIELD_ENDS("70368744178000")},
+        {"HSETEX h EX -2 EX x PXAT " YEAR_2100 " FIELDS 1 f v", FIELD_ENDS(YEAR_2100)},
+        {"HSETEX h KEEPTTL KEEPTTL FIELDS 1 f w", "HGET h f", "$1\r\nw\r\n"},
+        {"LSET l 4294967297 x", "LINDEX l 1", "$1\r\nx\r\n"},
+        {"LSET l 9223372036854775807 x", "LINDEX l 2", "$1\r\nx\r\n"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct world w;
+        world_init(&w, 0);
+        world_raise_level(&w, 22);
+        run(&w, "HSET h f v");
+        run(&w, "RPUSH l a b c");
+        const uint64_t run_number = begin(&w);
+        place(&w, run_number, FOLLOW_STREAMS, 0);
+        assert_non_null(strstr(apply_line(&w, run_number, cases[i].sent), "is refused: ERR"));
+        world_raise_level(&w, 23);
+        assert_string_equal(apply_line(&w, run_number, cases[i].sent), "+OK\r\n");
+        follow_op(&w, FOLLOW_END, 0, 0, NULL, 0);
+        assert_string_equal(read_now(&w, cases[i].question), cases[i].answer);
+        assert_memory_equal(run(&w, cases[i].sent), "-ERR", 4);
+        world_clear(&w);
+    }
+}
+
 static void clients_only_read_and_whoever_waited_is_told(void **state)
 {
     (void)state;
@@ -169,6 +224,7 @@ int main(void)
         cmocka_unit_test(a_command_of_the_source_counts_once_whoever_sends_it),
         cmocka_unit_test(what_is_refused_is_not_passed_over),
         cmocka_unit_test(what_a_source_passes_on_beside_writes_runs_from_its_level_on),
+        cmocka_unit_test(odd_forms_are_taken_from_a_source_alone_from_level_23_on),
         cmocka_unit_test(clients_only_read_and_whoever_waited_is_told),
         cmocka_unit_test(keys_go_when_the_source_says_so),
     };
