@@ -599,6 +599,7 @@ void rdb_stream_restore(const struct rdb_stream *from, uint32_t level, struct st
         stream_create(s);
         s->first = s->last = s->max_deleted = s->last_node = STREAM_ID_MIN;
         s->added = s->node_count = s->group_count = s->last_number = 0;
+        s->may_have_held = false;
     }
     if (object_count(&s->object) == 0 && from->entry_count > 0)
         s->first = from->entries[0].id;

@@ -197,12 +197,12 @@ static const char *choose_id(struct exec *x, const struct stream *s, const struc
     return NULL;
 }
 
-/* How many entries went. */
-static uint64_t trim(struct exec *x, struct stream *s, const struct add *a)
+/* How many entries went. *has_noted: as of stream_trim_refs(). */
+static uint64_t trim(struct exec *x, struct stream *s, const struct add *a, bool *has_noted)
 {
     if (a->trim.by == TRIM_NONE)
         return 0;
-    return a->refs > REFS_KEPT ? stream_trim_refs(x, s, &a->trim, a->refs)
+    return a->refs > REFS_KEPT ? stream_trim_refs(x, s, &a->trim, a->refs, has_noted)
                                : stream_trim(s, &a->trim);
 }
 
@@ -293,7 +293,7 @@ static void add_entry(struct exec *x, struct stream *s, const struct add *a)
         d.entry = id;
         remember(x, s, &d);
     }
-    const bool trimmed = trim(x, s, a) > 0;
+    const bool trimmed = trim(x, s, a, &(bool){false}) > 0;
     patch_add(x, &s->object, "XADD %k %i %*", id, a->id_at + 1);
     if (trimmed)
         patch_trim(x, s, a);
@@ -348,10 +348,13 @@ static void xtrim(struct exec *x)
     if (!parse_add(x, &a, false) || !stream_open(x, 1, &s))
         return;
     if (may_write_rows(x, trim_rows(&s, &a))) {
-        const uint64_t deleted = s.object.type != TYPE_NONE ? trim(x, &s, &a) : 0;
+        bool has_noted = false;
+        const uint64_t deleted = s.object.type != TYPE_NONE ? trim(x, &s, &a, &has_noted) : 0;
         if (deleted > 0) {
             patch_trim(x, &s, &a);
             stream_changed(x, &s, "xtrim");
+        } else if (has_noted) {
+            stream_touched(&s);
         }
         reply_int64(x, (int64_t)deleted);
     }

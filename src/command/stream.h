@@ -37,6 +37,7 @@ struct stream {
     uint64_t group_count;
     uint64_t last_number; /* given to a group or consumer; see stream_group.h */
     struct stream_id last_node; /* id of its first entry; 0-0: there is none */
+    bool may_have_held;         /* nodes; else an acknowledgement looks for none */
 };
 
 int stream_id_compare(struct stream_id a, struct stream_id b);
@@ -77,14 +78,18 @@ void stream_touched(struct stream *s);
 /* And from which on trimming heeds that a node's last id may lie behind the first of later nodes:
  * its entry was deleted, and XSETID has lowered the stream's last id. */
 #define STREAM_LEVEL_OVERLAP 21
+/* And from which on trimming with ACKED notes the nodes that are held, to pass over them. */
+#define STREAM_LEVEL_HELD 23
 
 /* As a row: last:16 bytes:4 value_bytes:4 count:4 deleted:4 before:16, then the names of the first
- * entry's fields, which later entries with the same ones do not repeat in Redis's listpack. */
+ * entry's fields, which later entries with the same ones do not repeat in Redis's listpack. The
+ * top bit of deleted is is_held. */
 struct stream_node {
     struct stream_id first, last; /* entries there ever were */
     uint64_t bytes;               /* of the listpack, but for its head, count and deleted */
     uint64_t value_bytes;         /* of its entries' rows; 0: unknown, as after a deletion */
     uint32_t count, deleted;
+    bool is_held;                 /* each entry is known to be pending in some group */
     struct stream_id before;      /* the node that was last when this one began; may be gone */
     struct bytes names;           /* borrowed from the row, or a buffer */
     struct bytes row;             /* as it was read, borrowed in the same way */
@@ -98,6 +103,9 @@ bool stream_node_find(struct stream *s, struct stream_id id, struct stream_node 
                       struct buf *row);
 /* The next one of a cursor over SPACE_NODE. */
 bool stream_node_next(struct object_cursor *cursor, struct stream_node *n);
+/* Sets is_held of the node in which entry id is or would be. Save the stream. */
+void stream_node_hold(struct stream *s, struct stream_id id, bool is_held);
+void stream_nodes_release(struct stream *s);
 
 /* --- entries ---------------------------------------------------------------------------------- */
 

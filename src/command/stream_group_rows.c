@@ -163,6 +163,8 @@ void group_destroy(struct stream *s, struct stream_group *g)
     consumer_walk_end(&cursor);
     delete_numbered(s, SPACE_CONSUMER_NAME, g->number);
     object_del(&s->object, SPACE_GROUP, g->name);
+    if (g->pending > 0)
+        stream_nodes_release(s);
     CHECK(s->group_count > 0);
     s->group_count--;
 }

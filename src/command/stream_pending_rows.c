@@ -136,6 +136,7 @@ void pending_forget(struct stream *s, struct stream_group *g, const struct strea
     object_del(&s->object, SPACE_PENDING, numbered_id(key, g->number, p->id));
     CHECK(g->pending > 0);
     g->pending--;
+    stream_node_hold(s, p->id, false);
 }
 
 void pending_delete(struct stream *s, struct stream_group *g, const struct stream_pending *p)

@@ -251,6 +251,28 @@ static uint32_t list_ids(struct exec *x, struct stream *s, const struct stream_n
     return count;
 }
 
+static bool is_over_limit(const struct stream_trim *t, uint64_t deleted,
+                          const struct stream_node *n)
+{
+    return t->limit > 0 && deleted + n->count > t->limit;
+}
+
+/* Moves *n on over held nodes, up to one at which trimming ends. False: no other is left. */
+static bool pass_held(struct stream *s, const struct stream_trim *t, uint64_t deleted,
+                      struct stream_node *n)
+{
+    uint8_t key[STREAM_ID_SIZE];
+    struct object_cursor cursor;
+    bool is_there;
+    object_seek(&s->object, &cursor, SPACE_NODE, stream_id_encode(n->first, key), FORWARD);
+    do
+        is_there = stream_node_next(&cursor, n);
+    while (is_there && n->is_held && stream_trim_takes_node(s, t, n) &&
+           !is_over_limit(t, deleted, n));
+    object_cursor_close(&cursor);
+    return is_there;
+}
+
 static bool is_delivered_to_all(struct stream *s, const struct groups *all, struct stream_id id)
 {
     for (uint32_t i = 0; i < all->count; i++) {
@@ -263,7 +285,7 @@ static bool is_delivered_to_all(struct stream *s, const struct groups *all, stru
 }
 
 uint64_t stream_trim_refs(struct exec *x, struct stream *s, const struct stream_trim *t,
-                          enum stream_refs refs)
+                          enum stream_refs refs, bool *has_noted)
 {
     const struct groups all = list_groups(x, s, refs);
     struct deletion d = {.refs = refs};
@@ -271,17 +293,26 @@ uint64_t stream_trim_refs(struct exec *x, struct stream *s, const struct stream_
     struct stream_node n;
     uint64_t deleted = 0;
     for (bool is_first = true; next_node(s, from, is_first, &n); is_first = false) {
+        if (refs == REFS_ACKED && n.is_held && !pass_held(s, t, deleted, &n))
+            break;
         const bool is_whole = stream_trim_takes_node(s, t, &n);
-        if (t->limit > 0 && deleted + n.count > t->limit)
+        if (is_over_limit(t, deleted, &n))
             break;
         if (refs == REFS_ACKED && x->level >= STREAM_LEVEL_BACKLOG &&
             !is_delivered_to_all(s, &all, stream_id_max(n.first, s->first)))
             break;
         struct stream_id *ids;
         const uint32_t count = list_ids(x, s, &n, &ids);
-        uint32_t i = 0;
+        uint32_t i = 0, gone = 0;
         for (; i < count && (is_whole || stream_trim_takes(s, t, ids[i])); i++)
-            deleted += delete_entry(s, &all, &d, ids[i]) == GONE;
+            gone += delete_entry(s, &all, &d, ids[i]) == GONE;
+        deleted += gone;
+        /* What stays although all groups have had it is pending. */
+        if (x->level >= STREAM_LEVEL_HELD && is_whole && gone < count &&
+            is_delivered_to_all(s, &all, ids[count - 1])) {
+            stream_node_hold(s, n.first, true);
+            *has_noted = true;
+        }
         const bool may_overlap = s->level >= STREAM_LEVEL_OVERLAP;
         const bool goes_on = is_whole || (may_overlap && t->by == TRIM_MINID && i == count);
         from = may_overlap ? n.first : n.last;

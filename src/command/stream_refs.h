@@ -20,8 +20,8 @@ enum stream_refs {
 bool arg_stream_refs(const struct exec *x, uint32_t n, enum stream_refs *refs);
 
 /* As stream_trim(), for REFS_DELETED and REFS_ACKED; "~" leaves no part of a node alone then, as
- * in Redis. */
+ * in Redis. Sets *has_noted if the stream has to be saved even where nothing went. */
 uint64_t stream_trim_refs(struct exec *x, struct stream *s, const struct stream_trim *t,
-                          enum stream_refs refs);
+                          enum stream_refs refs, bool *has_noted);
 
 #endif

@@ -179,6 +179,7 @@ bool arg_range_end(struct exec *x, uint32_t n, struct stream_id *id)
 /* --- the stream's own fields ------------------------------------------------------------------ */
 
 #define FIELDS_SIZE 96
+#define MAY_HAVE_HELD ((uint64_t)1 << 63) /* in group_count */
 
 void stream_facts(const struct object *o, struct stream *s)
 {
@@ -188,7 +189,8 @@ void stream_facts(const struct object *o, struct stream *s)
     s->max_deleted = stream_id_decode(bytes_of(o->fields + 16, STREAM_ID_SIZE));
     s->added = get_le64(o->fields + 32);
     s->node_count = get_le64(o->fields + 40);
-    s->group_count = get_le64(o->fields + 48);
+    s->group_count = get_le64(o->fields + 48) & ~MAY_HAVE_HELD;
+    s->may_have_held = (get_le64(o->fields + 48) & MAY_HAVE_HELD) != 0;
     s->last_number = get_le64(o->fields + 56);
     s->first = stream_id_decode(bytes_of(o->fields + 64, STREAM_ID_SIZE));
     s->last_node = stream_id_decode(bytes_of(o->fields + 80, STREAM_ID_SIZE));
@@ -202,7 +204,7 @@ void stream_keep_facts(struct stream *s)
     stream_id_encode(s->max_deleted, o->fields + 16);
     put_le64(o->fields + 32, s->added);
     put_le64(o->fields + 40, s->node_count);
-    put_le64(o->fields + 48, s->group_count);
+    put_le64(o->fields + 48, s->group_count | (s->may_have_held ? MAY_HAVE_HELD : 0));
     put_le64(o->fields + 56, s->last_number);
     stream_id_encode(s->first, o->fields + 64);
     stream_id_encode(s->last_node, o->fields + 80);
@@ -216,6 +218,7 @@ bool stream_open(struct exec *x, uint32_t n, struct stream *s)
     s->level = x->level;
     s->first = s->last = s->max_deleted = s->last_node = STREAM_ID_MIN;
     s->added = s->node_count = s->group_count = s->last_number = 0;
+    s->may_have_held = false;
     if (s->object.type != TYPE_NONE)
         stream_facts(&s->object, s);
     return true;
@@ -241,6 +244,7 @@ void stream_touched(struct stream *s)
 /* --- nodes ------------------------------------------------------------------------------------ */
 
 #define NODE_SIZE 48
+#define NODE_HELD ((uint32_t)1 << 31)
 #define LISTPACK_HEAD 7
 #define LISTPACK_MAX ((uint64_t)1 << 30)
 
@@ -252,7 +256,8 @@ static void node_decode(struct bytes subkey, struct bytes value, struct stream_n
     n->bytes = get_le32(bytes_data(value) + 16);
     n->value_bytes = get_le32(bytes_data(value) + 20);
     n->count = get_le32(bytes_data(value) + 24);
-    n->deleted = get_le32(bytes_data(value) + 28);
+    n->deleted = get_le32(bytes_data(value) + 28) & ~NODE_HELD;
+    n->is_held = (get_le32(bytes_data(value) + 28) & NODE_HELD) != 0;
     n->before = stream_id_decode(bytes_of(bytes_data(value) + 32, STREAM_ID_SIZE));
     n->names = bytes_from(value, NODE_SIZE);
     n->row = value;
@@ -269,7 +274,7 @@ void stream_node_put(struct stream *s, const struct stream_node *n)
     put_le32(to + 16, (uint32_t)n->bytes);
     put_le32(to + 20, is_sized ? (uint32_t)n->value_bytes : 0);
     put_le32(to + 24, n->count);
-    put_le32(to + 28, n->deleted);
+    put_le32(to + 28, n->deleted | (n->is_held ? NODE_HELD : 0));
     stream_id_encode(n->before, to + 32);
     buf_commit(&value, NODE_SIZE);
     buf_append_bytes(&value, n->names);
@@ -310,6 +315,33 @@ bool stream_node_find(struct stream *s, struct stream_id id, struct stream_node 
         node_keep(subkey, value, n, row);
     object_cursor_close(&cursor);
     return found;
+}
+
+void stream_node_hold(struct stream *s, struct stream_id id, bool is_held)
+{
+    struct buf row = {0};
+    struct stream_node n;
+    s->may_have_held |= is_held;
+    if (s->may_have_held && stream_node_find(s, id, &n, &row) && n.is_held != is_held) {
+        n.is_held = is_held;
+        stream_node_put(s, &n);
+    }
+    buf_clear(&row);
+}
+
+void stream_nodes_release(struct stream *s)
+{
+    uint8_t key[STREAM_ID_SIZE];
+    struct object_cursor cursor;
+    struct stream_node n;
+    if (!s->may_have_held)
+        return;
+    object_seek(&s->object, &cursor, SPACE_NODE, stream_id_encode(s->last_node, key), BACKWARD);
+    for (uint64_t i = 0; i < s->node_count && stream_node_next(&cursor, &n); i++)
+        if (n.is_held)
+            stream_node_hold(s, n.first, false);
+    object_cursor_close(&cursor);
+    s->may_have_held = false;
 }
 
 static bool node_find_last(struct stream *s, struct stream_node *n, struct buf *row)
@@ -466,6 +498,7 @@ static void count_in_node(struct exec *x, struct stream *s, struct stream_id id,
         n.value_bytes += value_size;
     n.count++;
     n.last = id;
+    n.is_held = false;
     stream_node_put(s, &n);
     buf_clear(&row);
 }

@@ -429,6 +429,60 @@ static void trimming_passes_a_node_whose_last_id_was_taken_back(void **state)
     world_close(&w);
 }
 
+/* A command on stream s, whose entries are mostly pending; *last is the id of the newest. */
+static void draw_step(struct prng *p, int *last, struct buf *line)
+{
+    const int g = (int)prng_below(p, 2), n = (int)prng_below(p, 8);
+    const int id = *last - (int)prng_below(p, (uint64_t)MIN(*last, 40) + 1);
+    const uint64_t kind = prng_below(p, prng_chance(p, 1, 4) ? 20 : 12);
+    buf_reset(line);
+    switch (kind) {
+    case 0: buf_printf(line, "xadd s acked maxlen %d %d f v", n, ++*last); break;
+    case 1: case 2: case 3: buf_printf(line, "xadd s %d f v", ++*last); break;
+    case 4: case 5: buf_printf(line, "xreadgroup group g%d c%d streams s >", g, n); break;
+    case 6: case 7: buf_printf(line, "xack s g%d %d", g, id); break;
+    case 8: buf_printf(line, "xtrim s maxlen %d acked", 4 * n); break;
+    case 9: buf_printf(line, "xtrim s maxlen ~ 0 limit %d acked", n); break;
+    case 10: buf_printf(line, "xtrim s minid %d acked", id); break;
+    case 11: buf_printf(line, "xreadgroup group g%d c count 1 noack streams s >", g); break;
+    case 12: buf_printf(line, "xackdel s g%d acked ids 1 %d", g, id); break;
+    case 13: buf_printf(line, "xdel s %d", id); break;
+    case 14: buf_printf(line, "xgroup delconsumer s g%d c%d", g, n); break;
+    case 15: buf_printf(line, "xgroup setid s g%d %d", g, id); break;
+    case 16: buf_printf(line, "xgroup destroy s g%d", g); break;
+    case 17: buf_printf(line, "xtrim s maxlen %d %s", 10 * n, g ? "delref" : "keepref"); break;
+    default: buf_printf(line, "xgroup create s g%d %d mkstream", g, id); break;
+    }
+    buf_append_u8(line, '\0');
+}
+
+static void passing_over_held_nodes_changes_no_reply(void **state)
+{
+    (void)state;
+    struct world plain, passing;
+    struct buf line = {0};
+    struct prng p;
+    int last = 0;
+    prng_seed(&p, 4);
+    world_open(&plain, CACHE_BYTES);
+    world_open(&passing, CACHE_BYTES);
+    plain.level = STREAM_LEVEL_HELD - 1;
+    passing.level = STREAM_LEVEL_HELD;
+    for (int step = 0; step < 20000; step++) {
+        if (step % 500 == 0)
+            plain.settings.stream_node_max_entries = passing.settings.stream_node_max_entries =
+                1 + prng_below(&p, 5);
+        draw_step(&p, &last, &line);
+        const char *const lines[] = {(const char *)buf_data(&line), "xlen s"};
+        for (size_t i = 0; i < ARRAY_COUNT(lines); i++)
+            if (!bytes_equal(world_run_line(&plain, lines[i]), world_run_line(&passing, lines[i])))
+                fail_msg("step %d: %s", step, lines[0]);
+    }
+    buf_clear(&line);
+    world_close(&plain);
+    world_close(&passing);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -442,6 +496,7 @@ int main(void)
         cmocka_unit_test(an_expired_id_is_taken_again_before_its_row_goes),
         cmocka_unit_test(what_is_too_much_is_refused),
         cmocka_unit_test(trimming_passes_a_node_whose_last_id_was_taken_back),
+        cmocka_unit_test(passing_over_held_nodes_changes_no_reply),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -147,6 +147,28 @@ static void trimming_what_is_acknowledged_does_not_walk_the_backlog(void **state
     world_clear(&w);
 }
 
+static void trimming_passes_over_pending_entries_from_level_23_on(void **state)
+{
+    (void)state;
+    for (uint32_t level = 22; level <= 23; level++) {
+        struct world w;
+        world_init(&w, CACHE_BYTES);
+        world_raise_level(&w, level);
+        for (int i = 0; i < 3000; i++)
+            run(&w, "XADD s 1-* f v");
+        run(&w, "XGROUP CREATE s g 0");
+        run(&w, "XREADGROUP GROUP g c STREAMS s >");
+        assert_string_equal(run(&w, "XTRIM s MAXLEN 10 ACKED"), ":0\r\n");
+        run(&w, "XACK s g 1-1550");
+        rows_passed = 0;
+        run(&w, "XADD s ACKED MAXLEN 10 2-0 f v");
+        assert_in_range(rows_passed, level == 22 ? 3000 : 0, level == 22 ? UINT32_MAX : 400);
+        assert_string_equal(run(&w, "XRANGE s 1-1550 1-1550"), "*0\r\n");
+        assert_string_equal(run(&w, "XLEN s"), ":3000\r\n");
+        world_clear(&w);
+    }
+}
+
 /* --- sorted sets ------------------------------------------------------------------------------ */
 
 #define TIES 5000
@@ -255,6 +277,7 @@ int main(void)
         cmocka_unit_test(refused_libraries_leave_no_function_behind),
         cmocka_unit_test(an_entry_is_offered_to_no_more_than_can_have_it),
         cmocka_unit_test(trimming_what_is_acknowledged_does_not_walk_the_backlog),
+        cmocka_unit_test(trimming_passes_over_pending_entries_from_level_23_on),
         cmocka_unit_test(members_on_an_open_bound_are_not_walked),
         cmocka_unit_test(keys_found_in_memory_are_those_of_a_walk_at_the_same_charge),
     };
