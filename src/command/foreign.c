@@ -95,3 +95,25 @@ void foreign_strip_rules(struct bytes word, foreign_judge *judge, void *context,
     }
     buf_append_string(kept, closes ? ")" : "");
 }
+
+bool foreign_leave_out(void *left_out, struct bytes rule)
+{
+    buf_printf(left_out, " %.*s", (int)rule.size, (const char *)rule.data);
+    return true;
+}
+
+const struct bytes *foreign_strip_setuser(struct arena *arena, const struct bytes *args,
+                                          uint32_t count, struct buf *left_out)
+{
+    struct bytes *stripped = memcpy(arena_alloc(arena, count * sizeof(*args)), args,
+                                    count * sizeof(*args));
+    struct buf kept = {0};
+    for (uint32_t i = 3; i < count; i++) {
+        buf_reset(&kept);
+        foreign_strip_rules(args[i], foreign_leave_out, left_out, &kept);
+        if (kept.size != args[i].size)
+            stripped[i] = arena_copy(arena, buf_bytes(&kept));
+    }
+    buf_clear(&kept);
+    return stripped;
+}

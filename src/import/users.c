@@ -39,18 +39,27 @@ struct sending {
     struct buf left_out; /* rules, each behind a blank */
 };
 
+static bool tells_of_none(const redisReply *reply)
+{
+    if (reply->type == REDIS_REPLY_ERROR)
+        return strstr(reply->str, "Unknown category") != NULL;
+    return reply->elements == 1 && reply->element[0]->type == REDIS_REPLY_NIL;
+}
+
 /* The target may be a later build that has the command, and then a rule against it has to stay.
- * The first wrong rule is the one that is named, and "?" is wrong, so this changes no user. */
+ * So it does if the target will not tell. */
 static bool target_lacks(void *context, struct bytes rule)
 {
     struct sending *s = context;
     char *text = memcpy(xcalloc(rule.size + 1, 1), rule.data, rule.size);
-    const char *words[] = {"ACL", "SETUSER", s->user, text, "?"};
-    redisReply *reply = patience_ask(&(struct patience){0}, s->c, ARRAY_COUNT(words), words);
-    const bool lacks = reply != NULL && reply->type == REDIS_REPLY_ERROR &&
-                       strstr(reply->str, "Unknown command or category") != NULL;
+    text[strcspn(text, "|")] = '\0';
+    const char *of_category[] = {"ACL", "CAT", text + 2};
+    const char *of_command[] = {"COMMAND", "INFO", text + 1};
+    redisReply *reply = patience_ask(&(struct patience){0}, s->c, ARRAY_COUNT(of_command),
+                                     text[1] == '@' ? of_category : of_command);
+    const bool lacks = reply != NULL && tells_of_none(reply);
     if (lacks)
-        buf_printf(&s->left_out, " %s", text);
+        buf_printf(&s->left_out, " %.*s", (int)rule.size, (const char *)rule.data);
     freeReplyObject(reply);
     free(text);
     return lacks;

@@ -67,12 +67,6 @@ static enum status add_user(struct config *c, const struct bytes *words, size_t 
     return right ? STATUS_OK : STATUS_INVALID;
 }
 
-static bool leave_out(void *names, struct bytes rule)
-{
-    buf_printf(names, " %.*s", (int)rule.size, (const char *)rule.data);
-    return true;
-}
-
 enum status config_add_user(struct config *c, const struct bytes *words, size_t count,
                             const char *where, struct error *e)
 {
@@ -82,7 +76,7 @@ enum status config_add_user(struct config *c, const struct bytes *words, size_t 
     buf_append_sized(&kept, words[0]);
     for (size_t i = 1; i < count; i++) {
         buf_reset(&word);
-        foreign_strip_rules(words[i], leave_out, &left_out, &word);
+        foreign_strip_rules(words[i], foreign_leave_out, &left_out, &word);
         buf_append_sized(&kept, buf_bytes(&word));
     }
     struct bytes *known = xcalloc(count, sizeof(*known));

@@ -3,6 +3,7 @@
 #include "base/encode.h"
 #include "base/log.h"
 #include "base/panic.h"
+#include "command/foreign.h"
 #include "command/secrets.h"
 #include "node/wire.h"
 #include "resp/resp_write.h"
@@ -349,6 +350,16 @@ static void hide_secrets(struct incoming *in)
         in->parsed = secrets_hashed(arena, in->parsed, in->arg_count);
     else if (!(in->command->flags & CMD_PURE) && !runs_here(in, in->command))
         in->parsed = secrets_hidden(arena, in->parsed, in->arg_count);
+}
+
+static void leave_out_foreign_rules(struct incoming *in)
+{
+    struct buf rules = {0};
+    in->parsed = foreign_strip_setuser(&in->conn->server->arena, in->parsed, in->arg_count, &rules);
+    if (rules.size > 0)
+        log_info("acl", "rules of an ACL SETUSER are left out: no such command or category is here",
+                 "rules='%.*s'", (int)MIN(rules.size - 1, 256), (const char *)buf_data(&rules) + 1);
+    buf_clear(&rules);
 }
 
 uint32_t dispatch_flags(const struct incoming *in)
@@ -742,6 +753,8 @@ static enum dispatch dispatch_command(struct incoming *in)
         return dispatch_reject(in, "ERR AvowDB has no debugger of scripts, and would keep what "
                                    "this one changes: not executed");
     hide_secrets(in);
+    if (in->info->has_passwords) /* ACL SETUSER */
+        leave_out_foreign_rules(in);
     if (in->info->op != OP_NONE)
         outcome = multi_operation(in);
     else if (c->session.in_multi)

@@ -374,7 +374,27 @@ def the_client_that_locks_the_default_user_stays_in():
             assert answer(first, "ACL", "SETUSER", "default", "on", "nopass") == b"OK"
 
 
+def setuser_leaves_out_rules_that_only_other_servers_know() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        client = Client(cluster.nodes[0].address)
+        client.call("ACL", "SETUSER", "ann", "on", ">-vadd", "+get", "-VADD", "+@search", "(+json.set +set ~a)",
+                    "(+vsim|key", "+del", "~b", "-trimslots)")
+        client.call("MULTI")
+        client.call("ACL", "SETUSER", "ann", "+ft.search", "+ping")
+        assert client.call("EXEC") == [b"OK"]
+        rules = client.call("ACL", "LIST")[0]
+        assert rules.endswith(b" -@all +get +ping (~a resetchannels -@all +set) (~b resetchannels -@all +del)"), rules
+        assert login(cluster.nodes[0], "ann", "-vadd").call("PING") == b"PONG"
+        for mistake in ("-flushal", "-@serach", "-json.set-flushall"):
+            assert "'%s'" % mistake in refused(client, "ACL", "SETUSER", "ann", "+@all", "-vadd", mistake)
+        assert client.call("ACL", "LIST")[0] == rules
+        named = "'-VADD +@search +json.set +vsim|key -trimslots'"
+        wait_for("no line in the log", lambda: named in cluster.nodes[0].log_tail(100))
+
+
 TESTS = [
+    setuser_leaves_out_rules_that_only_other_servers_know,
     the_client_that_locks_the_default_user_stays_in,
     a_user_is_everywhere_with_the_ok,
     a_database_that_is_forbidden_is_so_on_every_way,
