@@ -224,7 +224,8 @@ static const char differences[] =
     "| `WAIT n` | Counts the other members that have the connection's last write on disk. |\n"
     "| `CLIENT PAUSE`, `ACL LOG`, `MONITOR` | Affect or show only the node that is asked. |\n"
     "| `INCRBYFLOAT` | Adds decimals exactly. The last digits may differ from Redis. |\n"
-    "| `WATCH` on a stream | Changes of consumer groups count, `XACK` included. |\n"
+    "| `WATCH` on a stream | Changes of consumer groups count, `XACK` included. So may an `XTRIM` "
+    "with `ACKED` that deletes nothing. |\n"
     "| modules | Each of their commands returns an error that names it. |\n";
 
 int main(int argc, char **argv)
