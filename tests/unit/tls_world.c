@@ -18,8 +18,9 @@ const char *tls_world_path(struct tls_world *w, const char *name)
     size_t i = 0;
     while (w->paths[i][0] != '\0' && strcmp(strrchr(w->paths[i], '/') + 1, name) != 0)
         assert_true(++i < ARRAY_COUNT(w->paths));
-    snprintf(w->paths[i], sizeof(w->paths[i]), "%s/%s", w->dir, name);
-    return w->paths[i];
+    char path[sizeof(w->paths[i])]; /* at -O1, GCC takes w->dir for a part of w->paths */
+    snprintf(path, sizeof(path), "%s/%s", w->dir, name);
+    return strcpy(w->paths[i], path);
 }
 
 static FILE *open_in(const struct tls_world *w, const char *name, const char *end, const char *how)
