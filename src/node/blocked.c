@@ -91,6 +91,7 @@ void blocked_reader(struct shard *s, struct record *record, const struct read_ru
     machine_reader_record(run->reader, b);
     record_move(&b->record, record);
     b->record.is_blocked = true;
+    b->record.slot->runs_again = false;
     if (b->record.wait_until_us == 0)
         b->record.wait_until_us = until_us(s, run->timeout_ms);
     set_due(s, b, b->record.wait_until_us);
@@ -160,10 +161,11 @@ static bool host_reader_leaves(void *context, void *record, const struct request
 {
     struct shard *s = context;
     struct blocked *b = record;
-    const struct reply_slot *slot = b->record.slot;
+    struct reply_slot *slot = b->record.slot;
     const bool has_room = s->woken_bytes < WOKEN_BYTES_MAX && !s->holds_large_reads;
     if (has_room || slot == NULL || slot->owner == NULL || b->ends)
         return false;
+    slot->runs_again = true;
     b->record.is_blocked = false;
     cold_take(s, request, &b->record);
     blocked_free(s, b);

@@ -376,6 +376,30 @@ static void a_reader_that_waits_for_room_has_its_entry_or_the_time_that_was_left
     sw_clear(&w);
 }
 
+static void a_reader_that_runs_again_says_so_until_it_blocks_again(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request reader = {0};
+    sw_init(&w, 8 << 20, 64);
+    sw_lead(&w);
+    wait_for_a_stream(&w, &reader, "XREAD BLOCK 0 STREAMS s $");
+    shard_hold_large_reads(w.shard, true);
+    add_large_entry(&w);
+    turns(&w);
+    assert_true(reader.slot.runs_again);
+    sw_write(&w, NULL, "DEL s");
+    turns(&w);
+    shard_hold_large_reads(w.shard, false);
+    sw_settle(&w);
+    assert_false(reader.slot.runs_again);
+    assert_true(shard_unblock_read(w.shard, &reader.slot, false));
+    sw_settle(&w);
+    assert_string_equal(sw_reply(&reader), "*-1\r\n");
+    sw_request_clear(&reader);
+    sw_clear(&w);
+}
+
 /* --- believed lost ---------------------------------------------------------------------------- */
 
 static void who_was_believed_lost_waits_again_with_the_time_left(void **state)
@@ -470,6 +494,7 @@ int main(void)
         cmocka_unit_test(a_read_waits_on_its_node_alone),
         cmocka_unit_test(a_large_entry_wakes_its_readers_over_several_turns),
         cmocka_unit_test(a_reader_that_waits_for_room_has_its_entry_or_the_time_that_was_left),
+        cmocka_unit_test(a_reader_that_runs_again_says_so_until_it_blocks_again),
         cmocka_unit_test(who_was_believed_lost_waits_again_with_the_time_left),
         cmocka_unit_test(a_source_is_stored_before_its_reply),
         cmocka_unit_test(a_source_that_no_entry_holds_is_too),

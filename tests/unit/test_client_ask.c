@@ -201,6 +201,21 @@ static void what_other_nodes_ask_for_is_done(void **state)
     assert_string_equal(received(w), "<end>");
 }
 
+static void a_reader_that_runs_again_is_on_its_way(void **state)
+{
+    struct world *w = *state;
+    send_text(w, "XREAD BLOCK 0 STREAMS s $\r\n");
+    slot_block(w->conn->first);
+    w->conn->first->shard.runs_again = true;
+    ask(w, CLIENT_UNBLOCK_ERROR, w->conn->id);
+    client_questions_turn(w->server);
+    assert_int_equal(fake.relayed.size, 0);
+    assert_true(client_is_on_its_way(w->server, w->conn->id));
+    fake_answer(w->server, 0, "*0\r\n");
+    client_questions_turn(w->server);
+    assert_answered(CLIENT_NOT_DONE);
+}
+
 static void any_bytes_are_survived(void **state)
 {
     struct world *w = *state;
@@ -226,6 +241,7 @@ int main(void)
         TEST(without_an_answer_nobody_knows),
         TEST(what_cannot_be_asked_is_refused),
         TEST(what_other_nodes_ask_for_is_done),
+        TEST(a_reader_that_runs_again_is_on_its_way),
         TEST(any_bytes_are_survived),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
