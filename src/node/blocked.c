@@ -167,6 +167,7 @@ static bool host_reader_leaves(void *context, void *record, const struct request
         return false;
     slot->runs_again = true;
     b->record.is_blocked = false;
+    b->record.since_us = s->now_us; /* its wait for an entry is no latency (PHASE_READ) */
     cold_take(s, request, &b->record);
     blocked_free(s, b);
     return true;

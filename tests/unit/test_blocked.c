@@ -400,6 +400,24 @@ static void a_reader_that_runs_again_says_so_until_it_blocks_again(void **state)
     sw_clear(&w);
 }
 
+static void the_time_that_a_reader_was_blocked_is_no_latency_of_reads(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    struct sw_request reader = {0};
+    sw_init(&w, 8 << 20, 64);
+    sw_lead(&w);
+    wait_for_a_stream(&w, &reader, "XREAD BLOCK 0 STREAMS s $");
+    shard_hold_large_reads(w.shard, true);
+    w.now_us += 60000000;
+    sw_write(&w, NULL, "XADD s 1-1 f v");
+    turns(&w);
+    assert_true(reader.done);
+    assert_in_range(shard_take_phase_us(w.shard, PHASE_READ), 0, 1000000);
+    sw_request_clear(&reader);
+    sw_clear(&w);
+}
+
 /* --- believed lost ---------------------------------------------------------------------------- */
 
 static void who_was_believed_lost_waits_again_with_the_time_left(void **state)
@@ -495,6 +513,7 @@ int main(void)
         cmocka_unit_test(a_large_entry_wakes_its_readers_over_several_turns),
         cmocka_unit_test(a_reader_that_waits_for_room_has_its_entry_or_the_time_that_was_left),
         cmocka_unit_test(a_reader_that_runs_again_says_so_until_it_blocks_again),
+        cmocka_unit_test(the_time_that_a_reader_was_blocked_is_no_latency_of_reads),
         cmocka_unit_test(who_was_believed_lost_waits_again_with_the_time_left),
         cmocka_unit_test(a_source_is_stored_before_its_reply),
         cmocka_unit_test(a_source_that_no_entry_holds_is_too),
