@@ -105,8 +105,8 @@ bool foreign_leave_out(void *left_out, struct bytes rule)
 const struct bytes *foreign_strip_setuser(struct arena *arena, const struct bytes *args,
                                           uint32_t count, struct buf *left_out)
 {
-    struct bytes *stripped = memcpy(arena_alloc(arena, count * sizeof(*args)), args,
-                                    count * sizeof(*args));
+    struct bytes *stripped =
+        memcpy(arena_alloc(arena, count * sizeof(*args)), args, count * sizeof(*args));
     struct buf kept = {0};
     for (uint32_t i = 3; i < count; i++) {
         buf_reset(&kept);
