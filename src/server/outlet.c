@@ -46,13 +46,13 @@ void outlet_free(struct server *s, struct buf *memory)
     workers.submit(workers.context, WORKER_READ, &r->job);
 }
 
-static void set_pace(struct server *s, typeof(s->outlet_pace.state) state)
+static void set_pace(struct server *s, enum outlet_state state)
 {
     s->outlet_pace.state = state;
     s->outlet_pace.sent_bytes = 0;
     s->outlet_pace.since_us = s->now_us;
     if (s->shard != NULL)
-        shard_hold_large_reads(s->shard, state == PACE_HOLDS);
+        shard_hold_large_reads(s->shard, state == OUTLET_HOLDS);
 }
 
 /* The connection's memory goes from before to size. */
@@ -62,13 +62,14 @@ static void note_pace(struct server *s, size_t before, size_t size, size_t sent)
     pace->bytes += MIN(size, OUTLET_BYTES_MAX);
     pace->bytes -= MIN(before, OUTLET_BYTES_MAX);
     if (pace->bytes <= OUTLET_BYTES_PACED) {
-        if (pace->state != PACE_FREE)
-            set_pace(s, PACE_FREE);
+        if (pace->state != OUTLET_FREE)
+            set_pace(s, OUTLET_FREE);
         return;
     }
     pace->sent_bytes += before > CONN_READ_SIZE ? sent : 0;
-    if (pace->state == PACE_FREE || (pace->state == PACE_HOLDS && pace->sent_bytes >= PACE_BYTES))
-        set_pace(s, PACE_HOLDS);
+    if (pace->state == OUTLET_FREE ||
+        (pace->state == OUTLET_HOLDS && pace->sent_bytes >= PACE_BYTES))
+        set_pace(s, OUTLET_HOLDS);
 }
 
 void outlet_note(struct conn *c, size_t sent)
@@ -120,8 +121,8 @@ static struct conn *largest(struct server *s)
 
 void outlet_turn(struct server *s)
 {
-    if (s->outlet_pace.state == PACE_HOLDS && s->now_us > s->outlet_pace.since_us + PACE_US)
-        set_pace(s, PACE_GIVEN_UP);
+    if (s->outlet_pace.state == OUTLET_HOLDS && s->now_us > s->outlet_pace.since_us + PACE_US)
+        set_pace(s, OUTLET_GIVEN_UP);
     while (s->unsent_bytes > OUTLET_BYTES_HARD) {
         struct conn *c = largest(s);
         if (c == NULL || s->unsent_bytes <= OUTLET_BYTES_HARD + held_bytes(c))

@@ -25,8 +25,10 @@ struct buf;
 struct conn;
 struct server;
 
+enum outlet_state { OUTLET_FREE, OUTLET_HOLDS, OUTLET_GIVEN_UP };
+
 struct outlet_pace {
-    enum { PACE_FREE, PACE_HOLDS, PACE_GIVEN_UP } state;
+    enum outlet_state state;
     uint64_t bytes;      /* against OUTLET_BYTES_PACED */
     uint64_t sent_bytes; /* by clients that had a backlog, */
     uint64_t since_us;   /* since then */

@@ -370,7 +370,7 @@ uint64_t server_turn(struct server *s)
         look_at_shard(s);
         due_us = MIN(due_us, feeds_turn(s));
     }
-    const bool held_reads = s->outlet_pace.state == PACE_HOLDS; /* which due_us leaves out */
+    const bool held_reads = s->outlet_pace.state == OUTLET_HOLDS; /* which due_us leaves out */
     confirms_turn(s);
     due_us = MIN(due_us, pending_turn(s));
     due_us = MIN(due_us, client_questions_turn(s));
@@ -382,7 +382,7 @@ uint64_t server_turn(struct server *s)
     tracking_turn(s);
     conns_flush(s);
     conns_reap(s);
-    busy = busy || (held_reads && s->outlet_pace.state != PACE_HOLDS);
+    busy = busy || (held_reads && s->outlet_pace.state != OUTLET_HOLDS);
     busy = conns_leave(s) || busy;
     busy = pubsub_sweep(&s->pubsub) || busy;
     busy = litter_turn(&s->litter) || busy;
