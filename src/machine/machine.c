@@ -353,7 +353,8 @@ static size_t room_end(const struct read_run *run)
     return run->reply->size_max == 0 || end < run->reply->size_max ? end : 0;
 }
 
-static void read_request(struct machine *m, const struct read_run *run, struct exec *x,
+/* end: room_end(). */
+static void read_request(struct machine *m, const struct read_run *run, size_t end, struct exec *x,
                          struct wish *block)
 {
     exec_begin(m, x, run->request);
@@ -363,8 +364,8 @@ static void read_request(struct machine *m, const struct read_run *run, struct e
         x->chance = &m->rehearsed_chance;
     }
     x->reply = *run->reply;
-    if (room_end(run) > 0)
-        x->reply.size_max = room_end(run);
+    if (end > 0)
+        x->reply.size_max = end;
     x->client = run->client;
     x->block = block;
     x->long_rows = reply_is_wanted(x) ? run->long_rows : 0;
@@ -392,7 +393,7 @@ enum read_result machine_read(struct machine *m, struct read_run *run)
     m->may_come_back = run->may_come_back && run->request->kind == REQ_COMMAND;
     keyspace_read_begin(m->keyspace, now_ms);
     import_source_begin(m, run->request);
-    read_request(m, run, &x, &block);
+    read_request(m, run, end, &x, &block);
     import_source_end(m, run->request);
     const bool met_due = !run->judge_by_log && keyspace_met_due(m->keyspace, run->names);
     keyspace_read_end(m->keyspace);
