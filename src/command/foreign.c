@@ -102,13 +102,13 @@ bool foreign_leave_out(void *left_out, struct bytes rule)
     return true;
 }
 
-const struct bytes *foreign_strip_setuser(struct arena *arena, const struct bytes *args,
-                                          uint32_t count, struct buf *left_out)
+const struct bytes *foreign_strip_words(struct arena *arena, const struct bytes *args, size_t first,
+                                        size_t count, struct buf *left_out)
 {
     struct bytes *stripped =
         memcpy(arena_alloc(arena, count * sizeof(*args)), args, count * sizeof(*args));
     struct buf kept = {0};
-    for (uint32_t i = 3; i < count; i++) {
+    for (size_t i = first; i < count; i++) {
         buf_reset(&kept);
         foreign_strip_rules(args[i], foreign_leave_out, left_out, &kept);
         if (kept.size != args[i].size)

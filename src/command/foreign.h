@@ -26,9 +26,9 @@ bool foreign_leave_out(void *left_out, struct bytes rule);
  * parentheses of a selector stay, so that its other rules do not become the user's own. */
 void foreign_strip_rules(struct bytes word, foreign_judge *judge, void *context, struct buf *kept);
 
-/* The arguments of ACL SETUSER without foreign rules, from arena; a word may be left empty.
+/* args, from arena, without foreign rules in the words from first on; a word may be left empty.
  * *left_out: as of foreign_leave_out(). */
-const struct bytes *foreign_strip_setuser(struct arena *arena, const struct bytes *args,
-                                          uint32_t count, struct buf *left_out);
+const struct bytes *foreign_strip_words(struct arena *arena, const struct bytes *args, size_t first,
+                                        size_t count, struct buf *left_out);
 
 #endif

@@ -59,7 +59,7 @@ static bool target_lacks(void *context, struct bytes rule)
                                      text[1] == '@' ? of_category : of_command);
     const bool lacks = reply != NULL && tells_of_none(reply);
     if (lacks)
-        buf_printf(&s->left_out, " %.*s", (int)rule.size, (const char *)rule.data);
+        foreign_leave_out(&s->left_out, rule);
     freeReplyObject(reply);
     free(text);
     return lacks;

@@ -72,22 +72,16 @@ enum status config_add_user(struct config *c, const struct bytes *words, size_t 
 {
     if (count == 0)
         return fail(e, STATUS_INVALID, "a user lacks its name");
-    struct buf kept = {0}, word = {0}, left_out = {0};
-    buf_append_sized(&kept, words[0]);
-    for (size_t i = 1; i < count; i++) {
-        buf_reset(&word);
-        foreign_strip_rules(words[i], foreign_leave_out, &left_out, &word);
-        buf_append_sized(&kept, buf_bytes(&word));
-    }
-    struct bytes *known = xcalloc(count, sizeof(*known));
-    const enum status status = add_user(c, known, config_words(buf_bytes(&kept), known, count), e);
+    struct buf left_out = {0};
+    struct arena arena;
+    arena_init(&arena);
+    const struct bytes *known = foreign_strip_words(&arena, words, 1, count, &left_out);
+    const enum status status = add_user(c, known, count, e);
     if (status == STATUS_OK && left_out.size > 0)
         buf_printf(&c->notes, "%s: user '%.*s': " FOREIGN_LEFT_OUT_TEXT "%.*s\n", where,
                    (int)MIN(words[0].size, 64), (const char *)words[0].data, (int)left_out.size,
                    (const char *)buf_data(&left_out));
-    free(known);
-    buf_clear(&kept);
-    buf_clear(&word);
+    arena_clear(&arena);
     buf_clear(&left_out);
     return status;
 }

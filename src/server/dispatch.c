@@ -355,7 +355,8 @@ static void hide_secrets(struct incoming *in)
 static void leave_out_foreign_rules(struct incoming *in)
 {
     struct buf rules = {0};
-    in->parsed = foreign_strip_setuser(&in->conn->server->arena, in->parsed, in->arg_count, &rules);
+    struct arena *arena = &in->conn->server->arena;
+    in->parsed = foreign_strip_words(arena, in->parsed, 3, in->arg_count, &rules);
     if (rules.size > 0)
         log_info("acl", "rules of an ACL SETUSER are left out: no such command or category is here",
                  "rules='%.*s'", (int)MIN(rules.size - 1, 256), (const char *)buf_data(&rules) + 1);
