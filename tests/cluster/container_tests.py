@@ -166,6 +166,30 @@ def join_ends_when_a_learner_votes_or_is_a_spare() -> None:
         containers.wait_answer(3, "raft_role:learner", "RAFT", "STATUS")
 
 
+def join_takes_no_node_of_another_cluster_for_a_member() -> None:
+    """As with a volume that an earlier installation left, or one on which a backup was restored."""
+    with Containers() as containers:
+        containers.serve(1)
+        containers.wait_answer(1, "OK", "SET", "k", "v")
+        containers.count = 3
+        stranger = containers.serve(2, "--cluster-init", "yes")
+        containers.wait_answer(2, "OK", "SET", "k", "another")
+        containers.serve(3)
+        containers.wait_answer(3, "raft_role:waiting", "RAFT", "STATUS")
+        join = containers.start(1, "join")
+        containers.wait_said("join", "the nodes belong to different clusters")
+        containers.wait_said("join", ": 127.0.0.2. ")
+        assert join.poll() is None
+        containers.wait_answer(3, "raft_role:waiting", "RAFT", "STATUS")
+        stranger.terminate()
+        stranger.wait(30)
+        shutil.rmtree(containers.volume(2))
+        containers.serve(2)
+        assert join.wait(60) == 0
+        containers.wait_answer(2, "raft_voters:3", "RAFT", "STATUS")
+        containers.wait_answer(2, "b'v'", "GET", "k")
+
+
 def a_founder_whose_first_start_failed_founds_at_the_next() -> None:
     with Containers() as containers:
         os.makedirs(containers.volume(1))
@@ -196,5 +220,6 @@ TESTS = [a_cluster_with_users_is_made_larger_by_join,
          join_takes_no_removed_node_for_a_member,
          join_needs_no_founder_and_takes_it_back,
          join_ends_when_a_learner_votes_or_is_a_spare,
+         join_takes_no_node_of_another_cluster_for_a_member,
          a_founder_whose_first_start_failed_founds_at_the_next,
          a_server_that_does_not_listen_yet_is_healthy]
