@@ -31,8 +31,9 @@ struct key {
 
 struct mover {
     redisContext *node, *target;
-    struct address address; /* of target */
-    char db[24];            /* selected there; "": none yet */
+    struct address address;    /* of target, without a login */
+    struct buf user, password; /* its login: any bytes */
+    char db[24];               /* selected there; "": none yet */
     struct tunnel_options tls;
     const redisReply *job;
     bool copies, replaces;
@@ -263,10 +264,18 @@ static const char *word(const struct mover *m, enum mover_word at)
     return m->job->element[at]->str;
 }
 
-/* Its answer to what is asked once; an error is passed on as Redis does. */
-static bool ask_target(struct mover *m, int count, const char **words)
+static struct bytes whole_word(const struct mover *m, enum mover_word at)
 {
-    redisReply *reply = redisCommandArgv(m->target, count, words, NULL);
+    return bytes_of(m->job->element[at]->str, m->job->element[at]->len);
+}
+
+/* Its answer to what is asked once, in hiredis's format; an error is passed on as Redis does. */
+static bool ask_target(struct mover *m, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    redisReply *reply = redisvCommand(m->target, format, args);
+    va_end(args);
     if (reply == NULL)
         return lost_target(m, "writing");
     const bool right = reply->type != REDIS_REPLY_ERROR;
@@ -278,22 +287,24 @@ static bool ask_target(struct mover *m, int count, const char **words)
 
 static bool log_in(struct mover *m)
 {
-    const bool has_user = *word(m, MOVER_USER) != '\0';
-    const char *words[] = {"AUTH", word(m, MOVER_USER), word(m, MOVER_PASSWORD)};
-    if (!has_user)
-        words[1] = words[2];
-    return (!has_user && *word(m, MOVER_PASSWORD) == '\0') ||
-           ask_target(m, has_user ? 3 : 2, words);
+    const struct bytes user = whole_word(m, MOVER_USER), password = whole_word(m, MOVER_PASSWORD);
+    buf_reset(&m->user);
+    buf_append_bytes(&m->user, user);
+    buf_reset(&m->password);
+    buf_append_bytes(&m->password, password);
+    if (user.size > 0)
+        return ask_target(m, "AUTH %b %b", user.data, user.size, password.data, password.size);
+    return password.size == 0 || ask_target(m, "AUTH %b", password.data, password.size);
 }
 
 static bool choose_db(struct mover *m)
 {
-    const char *words[] = {"SELECT", word(m, MOVER_DB)};
-    if (strcmp(m->db, words[1]) == 0)
+    const char *db = word(m, MOVER_DB);
+    if (strcmp(m->db, db) == 0)
         return true;
-    if (!ask_target(m, 2, words))
+    if (!ask_target(m, "SELECT %s", db))
         return false;
-    snprintf(m->db, sizeof(m->db), "%s", words[1]);
+    snprintf(m->db, sizeof(m->db), "%s", db);
     return true;
 }
 
@@ -303,7 +314,8 @@ static bool may_go_on(const struct mover *m, const struct address *a)
     struct pollfd p = {.fd = m->target == NULL ? -1 : m->target->fd, .events = POLLIN};
     return m->target != NULL && a->port == m->address.port &&
            a->is_secure == m->address.is_secure && strcmp(a->host, m->address.host) == 0 &&
-           strcmp(a->user, m->address.user) == 0 && strcmp(a->password, m->address.password) == 0 &&
+           bytes_equal(whole_word(m, MOVER_USER), buf_bytes(&m->user)) &&
+           bytes_equal(whole_word(m, MOVER_PASSWORD), buf_bytes(&m->password)) &&
            poll(&p, 1, 0) == 0;
 }
 
@@ -314,14 +326,11 @@ static bool connect_target(struct mover *m)
     const struct timeval time = {a.timeout_ms / 1000, a.timeout_ms % 1000 * 1000};
     struct error e = {0};
     snprintf(a.host, sizeof(a.host), "%s", follow_host(word(m, MOVER_HOST), &a.is_secure));
-    snprintf(a.user, sizeof(a.user), "%s", word(m, MOVER_USER));
-    snprintf(a.password, sizeof(a.password), "%s", word(m, MOVER_PASSWORD));
     m->is_ready = true;
     if (may_go_on(m, &a))
         return redisSetTimeout(m->target, time) == REDIS_OK && choose_db(m);
     drop_target(m);
     m->address = a;
-    a.password[0] = '\0'; /* log_in() says what the server replies */
     a.tls = &m->tls;
     m->target = address_connect(&a, &e);
     if (m->target == NULL)

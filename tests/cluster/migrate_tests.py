@@ -349,6 +349,28 @@ def a_user_without_a_password_is_logged_in() -> None:
         assert "NOPERM" in answer, answer
 
 
+def a_login_is_sent_and_compared_with_all_its_bytes() -> None:
+    """Each wrong login follows a right one that begins alike, whose connection is still open."""
+    with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as target:
+        cluster.form()
+        name = "u" * 200
+        target.client.call("ACL", "SETUSER", name, "on", b">one\0two", ">plain", "~*", "+@all")
+        target.client.call("ACL", "SETUSER", "default", b">\0first", b">one\0two")
+
+        def says(*login: object) -> str:
+            return refusal(cluster.nodes[0], "MIGRATE", *target.address, "formed", 0, 5000, "COPY", "REPLACE", *login)
+
+        for right, wrong in ((("AUTH", b"one\0two"), ("AUTH", b"one\0other")),
+                             (("AUTH", b"\0first"), ("AUTH", b"\0other")),
+                             (("AUTH2", name, b"one\0two"), ("AUTH2", name, "one")),
+                             (("AUTH2", name, "plain"), ("AUTH2", name, b"plain\0more")),
+                             (("AUTH2", name, "plain"), ("AUTH2", name + "\0more", "plain")),
+                             (("AUTH2", name, "plain"), ("AUTH2", name + "more", "plain"))):
+            assert says(*right) == "no error: b'OK'", right
+            assert says(*wrong).startswith("ERR Target instance replied with error: WRONGPASS"), wrong
+        assert target.client.call("GET", "formed") == b"1"
+
+
 def keys_leave_a_node_at_maxmemory() -> None:
     with Cluster(1, namespaces=False) as cluster, Source(sources()[0]) as target:
         cluster.form()
@@ -419,6 +441,6 @@ TESTS = [all_keys_move_with_their_values_and_deadlines, who_may_not_touch_a_key_
          a_key_that_expires_while_it_is_read_is_not_moved, without_a_process_for_it_migrate_is_refused,
          a_refusal_in_the_middle_is_told_as_such_and_spoils_no_other, a_key_that_had_to_stay_does_not_fail_the_next_copy,
          a_key_that_is_deleted_on_its_way_is_named, a_migrate_under_way_takes_no_key_of_a_followed_server,
-         a_user_without_a_password_is_logged_in, keys_leave_a_node_at_maxmemory,
+         a_user_without_a_password_is_logged_in, keys_leave_a_node_at_maxmemory, a_login_is_sent_and_compared_with_all_its_bytes,
          a_lost_majority_is_waited_for_once_and_not_for_each_key, one_refused_key_hides_nothing_else,
          what_a_target_has_not_confirmed_stays_and_is_an_io_error, no_keys_are_none_and_large_ones_are_no_client_s_output]
