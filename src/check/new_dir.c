@@ -8,6 +8,7 @@
 
 #include "base/prng.h"
 #include "check/check.h"
+#include "kv/backup_set.h"
 #include "kv/state_store.h"
 #include "machine/entry.h"
 #include "raft/types.h"
@@ -45,15 +46,22 @@ static enum status make_part(struct new_dir *d, struct error *e)
     return disk_make_dir(d->disk, d->part, e);
 }
 
+bool new_dir_place(const char *dir, char place[static DISK_PATH_MAX])
+{
+    return disk_resolve_new(disk_real(), dir, place, NULL) == STATUS_OK;
+}
+
 enum status new_dir_begin(struct new_dir *d, const char *dir, const struct log_reset *state,
                           struct error *e)
 {
-    char store[DISK_PATH_MAX], current[DISK_PATH_MAX];
+    char place[DISK_PATH_MAX], store[DISK_PATH_MAX], current[DISK_PATH_MAX];
     d->disk = disk_real();
     d->dir = dir;
     d->index = state->index;
     d->term = state->term;
     enum status status = d->index == 0 ? STATUS_OK : take_config(d, state->config, e);
+    if (status == STATUS_OK && new_dir_place(dir, place))
+        status = backup_refuse_taken_name(d->disk, place, e);
     if (status == STATUS_OK)
         status = make_part(d, e);
     if (status == STATUS_OK)

@@ -12,6 +12,7 @@
 #include "check/check.h"
 #include "check/new_dir.h"
 #include "kv/kv.h"
+#include "kv/state_store.h"
 #include "machine/entry.h"
 #include "machine/verify.h"
 #include "raft/types.h"
@@ -98,7 +99,11 @@ static enum status salvage(struct salvage *s, const char *to, struct error *e)
         return fail(e, STATUS_INVALID, "nothing is left: the state is empty; %.400s",
                     s->log_end.text);
     s->clock_ms = n->clock_ms;
-    enum status status = new_dir_begin(&s->to, to, &state, e);
+    char place[DISK_PATH_MAX];
+    enum status status =
+        new_dir_place(to, place) ? state_store_refuse_inside(n->disk, n->dir, place, e) : STATUS_OK;
+    if (status == STATUS_OK)
+        status = new_dir_begin(&s->to, to, &state, e);
     if (status == STATUS_OK && n->applied_index > 0)
         status = machine_verify(n->state, hash_key, NULL, e);
     if (status == STATUS_OK)

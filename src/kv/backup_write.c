@@ -15,20 +15,12 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/panic.h"
+#include "kv/state_store.h"
 
 #define SYNC_BYTES ((uint64_t)8 << 20) /* at once: no sync of the log waits for much more */
 #define SERIES_TEXT "avow-backups 1\n"
 
 /* --- where ------------------------------------------------------------------------------------ */
-
-/* Whether path is dir or lies in it; both resolved. */
-static bool is_within(const char *path, const char *dir)
-{
-    const size_t size = strlen(dir);
-    if (strcmp(dir, "/") == 0)
-        return true;
-    return strncmp(path, dir, size) == 0 && (path[size] == '/' || path[size] == '\0');
-}
 
 /* w->dir: the path without links on its way. Its end may not be one, else somebody else decides
  * where we write. */
@@ -58,10 +50,13 @@ static enum status resolve_dir(struct backup_writer *w, const char *path, struct
 static enum status check_apart(struct backup_writer *w, const char *node_dir, struct error *e)
 {
     char own[DISK_PATH_MAX];
-    const enum status status = disk_resolve(w->disk, node_dir, own, e);
-    if (status == STATUS_OK && (is_within(w->dir, own) || is_within(own, w->dir)))
+    enum status status = disk_resolve(w->disk, node_dir, own, e);
+    if (status != STATUS_OK)
+        return status;
+    if (disk_path_below(w->dir, own) != NULL || disk_path_below(own, w->dir) != NULL)
         return fail(e, STATUS_INVALID, "backups cannot lie in this node's directory, nor above");
-    return status;
+    status = state_store_refuse_inside(w->disk, node_dir, w->dir, e); /* it may be a link */
+    return status == STATUS_OK ? backup_refuse_taken_name(w->disk, w->dir, e) : status;
 }
 
 /* A series, or made one. */
@@ -110,7 +105,7 @@ static enum status make_part(struct backup_writer *w, struct error *e)
 {
     char name[40], path[DISK_PATH_MAX];
     static const char *const inner[] = {"state", "log"};
-    snprintf(name, sizeof(name), "part-%" PRIu64, w->manifest.node);
+    snprintf(name, sizeof(name), BACKUP_PART_PREFIX "%" PRIu64, w->manifest.node);
     enum status status = disk_join(w->part, w->dir, name, e);
     if (status == STATUS_OK)
         status = disk_remove(w->disk, w->part, e);

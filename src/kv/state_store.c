@@ -111,11 +111,15 @@ static bool is_checkpoint(const char *name)
     return size > 0 && (name[size] == '\0' || strcmp(name + size, ".tmp") == 0);
 }
 
+static bool is_temporary(const char *name)
+{
+    return is_checkpoint(name) || strcmp(name, INCOMING_NAME) == 0;
+}
+
 static bool is_left_over(const struct state_store *s, const char *name)
 {
     const uint64_t generation = generation_named(name);
-    return (generation != 0 && generation != s->generation) || is_checkpoint(name) ||
-           strcmp(name, INCOMING_NAME) == 0;
+    return (generation != 0 && generation != s->generation) || is_temporary(name);
 }
 
 /* names: as disk_list() gives them. */
@@ -455,4 +459,22 @@ bool state_store_is_missing(const struct state_store_options *options)
         is_missing = generation_named(name) == 0;
     buf_clear(&names);
     return is_missing;
+}
+
+enum status state_store_refuse_inside(struct disk *disk, const char *dir, const char *path,
+                                      struct error *e)
+{
+    char named[DISK_PATH_MAX], store[DISK_PATH_MAX], name[DISK_PATH_MAX];
+    const bool is_known = disk_join(named, dir, STATE_DIR, NULL) == STATUS_OK &&
+                          disk_resolve(disk, named, store, NULL) == STATUS_OK;
+    const char *below = is_known ? disk_path_below(path, store) : NULL;
+    if (below == NULL)
+        return STATUS_OK;
+    snprintf(name, sizeof(name), "%.*s", (int)strcspn(below, "/"), below);
+    if (generation_named(name) == 0 && !is_temporary(name) && strcmp(name, ASIDE_NAME) != 0)
+        return STATUS_OK;
+    return fail(e, STATUS_INVALID,
+                "%.200s lies in the node's state, under a name that the node removes: choose "
+                "another directory",
+                path);
 }

@@ -99,4 +99,8 @@ void state_store_drop_aside(const struct state_store *store);
 /* After state_store_open() has failed: whether there is no generation at all. */
 bool state_store_is_missing(const struct state_store_options *options);
 
+/* Fails if path, which is resolved, lies where the store of the node in dir would remove it. */
+enum status state_store_refuse_inside(struct disk *disk, const char *dir, const char *path,
+                                      struct error *e);
+
 #endif

@@ -10,7 +10,7 @@ import threading
 import time
 
 import shim
-from avow import ONE_LEADER, Client, Cluster, ReplyError, is_sanitized, patience
+from avow import ONE_LEADER, Client, Cluster, ReplyError, Skipped, is_sanitized, patience
 from disk_tests import SmallDisk, needs_mounts
 from memory_tests import resident_mb
 from snapshot_tests import OPTIONS as SMALL_LOGS
@@ -679,6 +679,86 @@ def write_and_archive(node, *words) -> None:
     archived(node, int(node.info("raft")["raft_commit_index"]))
 
 
+def nothing_is_restored_into_its_own_source() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node, top = cluster.nodes[0], os.path.realpath(cluster.directory)
+        series, archive = top + "/series", top + "/archive"
+        node.options = ["--archive-dir", archive, "--archive-interval", "1"]
+        cluster.form()
+        backup(node, series)
+        backup(node, top + "/other")
+        write_and_archive(node, "SET", "key", "archived")
+        assert node.terminate() == 0
+        shutil.copytree(series + "/000001", top + "/alone")
+        os.rename(archive + "/node-1", top + "/moved")
+        os.symlink(top + "/moved", archive + "/node-1")
+        os.symlink(series, top + "/link")
+        os.symlink(series + "/000001/state", top + "/deep")
+        os.mkdir(series + "/empty")
+        os.symlink(series + "/empty", top + "/to-empty")
+        in_series = "lies in the series of backups " + series + ":"
+        before = sorted(os.walk(top))
+        for source, target, cause in ((series, series + "/000009", in_series),
+                                      (series, series + "/000001/log/new/", in_series),
+                                      (series + "/000001", series + "/new", in_series),
+                                      (top + "/link", series + "/new", in_series),
+                                      (series, top + "/link/new", in_series),
+                                      (series, top + "/deep/../../new", in_series),
+                                      (series, top + "/to-empty", in_series),
+                                      (series, os.path.relpath(series + "/new"), in_series),
+                                      (top + "/alone", top + "/alone/new", "lies in the backup " + top + "/alone:"),
+                                      (series, archive + "/node-2", "lies in the archive " + archive + ":"),
+                                      (series, top + "/moved/new", "lies in the archive " + top + "/moved:"),
+                                      (series, top + "/other/000009", "lies in a series of backups")):
+            assert cause in check("restore", source, target, "--archive", archive, want=1), (source, target)
+        assert sorted(os.walk(top)) == before
+        with Restored(series, "--archive", archive, into=series + "/../series-restored") as restored:
+            assert restored.call("GET", "key") == b"archived"
+
+
+def relative_paths_work_below_a_closed_directory() -> None:
+    if os.geteuid() != 0:
+        raise Skipped("only root can be another user")
+    with Cluster(1, namespaces=False) as cluster:
+        cluster.form()
+        work = cluster.directory + "/closed/work"
+        os.makedirs(work)
+        os.chmod(os.path.dirname(work), 0o700)
+        backup(cluster.nodes[0], work + "/series")
+        shutil.copy(CHECK, work + "/avow-check")
+        subprocess.run(["chown", "-R", "nobody", work], check=True)
+        for words in (("restore", "series", "restored"), ("salvage", "restored", "salvaged")):
+            subprocess.run(["./avow-check", *words], cwd=work, user="nobody", stdout=subprocess.DEVNULL, check=True)
+        assert "sound" in check("verify", work + "/salvaged")
+
+
+def nothing_is_written_under_a_name_of_a_series_or_a_state() -> None:
+    """The series would count it as damaged, or remove it; the node would remove it."""
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        series, disk = cluster.directory + "/series", cluster.directory + "/disk"
+        os.makedirs(node.home, exist_ok=True)
+        os.mkdir(disk)
+        os.symlink(disk, node.home + "/state")
+        cluster.form()
+        backup(node, series)
+        taken = [(series + "/000009", "lies in a series of backups"), (series + "/part-1", "lies in a series of backups")]
+        taken += [(disk + name, "lies in the node's state") for name in ("/2027", "/1/new", "/incoming")]
+        for place, cause in taken:
+            try:
+                raise AssertionError("%s: %r" % (place, node.call("RAFT", "BACKUP", place)))
+            except ReplyError as e:
+                assert cause in str(e), (place, e)
+        for place in (series + "/weekly", disk + "/backups", cluster.directory + "/000009"):
+            assert backup(node, place)["backup"] == 1
+        assert node.terminate() == 0
+        for place, cause in taken:
+            assert cause in check("salvage", node.home, place, want=1), place
+            assert not os.path.exists(place), place
+        check("salvage", node.home, disk + "/salvaged")
+        assert "sound" in check("verify", series)
+
+
 def what_a_disk_missed_while_it_was_away_is_archived_again() -> None:
     """Meanwhile the node writes into the mount point. To it that is as if its segments had been moved elsewhere."""
     with Cluster(1, namespaces=False, options=["--archive-interval", "1"]) as cluster:
@@ -795,4 +875,6 @@ TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_bac
          the_rate_counts_bytes_and_not_files, what_a_disk_missed_while_it_was_away_is_archived_again,
          a_gap_is_told_until_the_segments_before_it_are_removed, the_archive_of_a_new_node_begins_behind_its_snapshot,
          a_segment_that_a_kill_left_unfinished_is_removed, a_long_archive_is_listed_in_little_memory,
-         a_save_without_a_leader_warns_in_the_log, a_node_that_is_behind_saves_nothing_and_its_backup_says_so]
+         a_save_without_a_leader_warns_in_the_log, a_node_that_is_behind_saves_nothing_and_its_backup_says_so,
+         nothing_is_restored_into_its_own_source, nothing_is_written_under_a_name_of_a_series_or_a_state,
+         relative_paths_work_below_a_closed_directory]
