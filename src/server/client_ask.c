@@ -33,6 +33,8 @@ static enum client_answer unblock(struct server *s, struct conn *c, bool with_er
     if (c->blocked == NULL)
         return CLIENT_NOT_DONE;
     if (c->blocked->pending != NULL) {
+        if (c->blocked->pending->kind != PENDING_WAIT) /* SYNC */
+            return CLIENT_NOT_DONE;
         pending_unblock(c->blocked->pending, with_error);
         return CLIENT_DONE;
     }

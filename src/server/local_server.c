@@ -10,6 +10,8 @@
 #include "server/pending.h"
 #include "server/rdb_transfer.h"
 
+#define SYNCS_WAITING_MAX 16 /* each waits for a whole save of each one before it */
+
 /* --- INFO ------------------------------------------------------------------------------------- */
 
 static void finish_info(struct server *s, struct conn *c, struct exec *x)
@@ -31,9 +33,9 @@ void local_info(struct server *s, struct conn *c, struct exec *x)
 
 /* --- SAVE and its kin ------------------------------------------------------------------------- */
 
-static bool refuse_save(struct server *s, const struct conn *c, struct exec *x)
+static bool refuse_save(struct server *s, const struct conn *c, struct exec *x, bool may_wait)
 {
-    if (s->saving.is_running)
+    if (s->saving.is_running && !may_wait)
         reply_error(x, "ERR Background save already in progress");
     else if (s->shard == NULL)
         raft_not_in_a_cluster(x);
@@ -51,10 +53,17 @@ static void refuse_for_room(struct exec *x)
 
 static void save_and(struct server *s, struct conn *c, struct exec *x, local_run *finish)
 {
-    if (local_refuse_in_exec(x) || refuse_save(s, c, x))
+    const bool sends_file = finish != NULL;
+    const bool may_wait = sends_file && pending_count(s, PENDING_SYNC) < SYNCS_WAITING_MAX;
+    if (local_refuse_in_exec(x) || refuse_save(s, c, x, may_wait))
         return;
-    if (finish != NULL) /* a file follows */
+    if (sends_file)
         local_speak(s, x);
+    if (s->saving.is_running) {
+        pending_new(s, x, PENDING_SYNC, finish);
+        slot_block(s->running);
+        return;
+    }
     struct pending *p = pending_new(s, x, PENDING_SAVE, finish);
     if (pending_save(s, p))
         return;
@@ -156,7 +165,7 @@ void local_bgsave(struct server *s, struct conn *c, struct exec *x)
         reply_syntax_error(x);
         return;
     }
-    if (refuse_save(s, c, x))
+    if (refuse_save(s, c, x, false))
         return;
     if (pending_save(s, NULL))
         reply_simple(x, "Background saving started");

@@ -86,6 +86,17 @@ bool pending_save(struct server *s, struct pending *p)
     return false;
 }
 
+size_t pending_count(struct server *s, enum pending_kind kind)
+{
+    size_t count = 0;
+    struct queue_node *node = queue_first(&s->pendings);
+    for (; node != NULL; node = queue_next(&s->pendings, node)) {
+        const struct pending *p = container_of(node, struct pending, node);
+        count += p->kind == kind && p->slot != NULL;
+    }
+    return count;
+}
+
 static void save_ended(struct server *s, const struct admin *admin)
 {
     const bool ok = admin->ok;
@@ -437,6 +448,10 @@ static void turn_one(struct pending *p)
         if (s->status.flush_failed && !p->lacks_room)
             give_up_save(p);
         return;
+    case PENDING_SYNC: /* a save of its own: the one that ran may lack writes from before SYNC */
+        if (!s->saving.is_running && pending_save(s, p))
+            p->kind = PENDING_SAVE;
+        return;
     case PENDING_WAIT:
     case PENDING_DESCRIBE:
     case PENDING_ADMIN:
@@ -460,7 +475,8 @@ uint64_t pending_turn(struct server *s)
             due_us = MIN(due_us, turn_wait(p, &group));
             continue;
         }
-        if (p->kind == PENDING_FLUSH || p->kind == PENDING_SAVE || p->kind == PENDING_UNBLOCK)
+        if (p->kind == PENDING_FLUSH || p->kind == PENDING_SAVE || p->kind == PENDING_SYNC ||
+            p->kind == PENDING_UNBLOCK)
             due_us = MIN(due_us, MIN(p->deadline_us, s->now_us + LOOK_US));
         else if (p->kind == PENDING_CLIENT)
             due_us = MIN(due_us, p->deadline_us);

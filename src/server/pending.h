@@ -18,6 +18,7 @@ enum pending_kind {
     PENDING_STATUS,   /* INFO, RAFT STATUS: the status first, then finish() */
     PENDING_FLUSH,    /* DEBUG RELOAD: all rows ingested, or under writes wanted flushes */
     PENDING_SAVE,     /* SAVE, BGSAVE: the RDB file is written */
+    PENDING_SYNC,     /* SYNC: no other save runs; then it becomes PENDING_SAVE */
     PENDING_WAIT,     /* WAIT: enough members, or the time is over */
     PENDING_CLIENT,   /* another node's client: its answer, or the time is over */
     PENDING_UNBLOCK,  /* CLIENT UNBLOCK of client index, whose command is on its way */
@@ -74,6 +75,8 @@ void pending_described(struct pending *p);
 /* Begins to write the RDB file. p: SAVE, which waits for it; NULL: BGSAVE. false: no room, or no
  * cluster yet (p is still the caller's). */
 bool pending_save(struct server *s, struct pending *p);
+/* How many of this kind a connection waits for. */
+size_t pending_count(struct server *s, enum pending_kind kind);
 
 /* Sends op on its way; false: no room, or no cluster yet (p is still the caller's). */
 bool pending_admin(struct pending *p, enum admin_op op);

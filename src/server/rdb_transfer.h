@@ -3,6 +3,7 @@
  *   SYNC -> as SAVE -> "$<bytes>" and the file, a piece whenever the last one has left -> closes,
  *   or the stream of a replica (feed.h)
  *
+ * While another save runs, SYNC waits in line (PENDING_SYNC).
  * Only as much of the file as one piece is in memory. */
 
 #ifndef SERVER_RDB_TRANSFER_H

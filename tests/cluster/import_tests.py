@@ -377,6 +377,43 @@ def redis_cli_copies_the_data_as_a_file() -> None:
             assert node.call("FCALL", "twice", 0, 21) == 42
 
 
+def sync_waits_in_line_while_another_save_runs() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        disk = BadDisk(node)
+        cluster.form()
+
+        def wait_for_line(count: int) -> None:
+            wait_for("not %d in line" % count, lambda: node.info("clients")["blocked_clients"] == str(count), 10)
+
+        disk.set(HANG, SYNC, "dump.rdb.part")
+        node.call("BGSAVE")
+        wait_for("no save hangs", lambda: disk.hits > 0)
+        node.call("SET", "late", "not-in-that-save")
+        clients = [Client(node.address) for _ in range(16)]
+        last_id = clients[-1].call("CLIENT", "ID")
+        for client in clients:
+            client.send("SYNC")
+        wait_for_line(16)
+        for command in ("SYNC", "SAVE", "BGSAVE"):
+            try:
+                raise AssertionError("%s: %r" % (command, node.call(command)))
+            except ReplyError as e:
+                assert str(e) == "ERR Background save already in progress", (command, e)
+        assert node.call("CLIENT", "UNBLOCK", last_id) == 0
+        for client in clients[:-2]:
+            client.close()
+        wait_for_line(2)
+        disk.heal()
+        for client in clients[-2:]:
+            with client.socket, client.socket.makefile("rb") as stream:
+                size, file = stream.readline(), stream.read()
+            assert size == b"$%d\r\n" % len(file) and file.startswith(b"REDIS") and b"not-in-that-save" in file
+        assert node.info("persistence")["rdb_saves"] == "3"
+        wait_for_line(0)
+        cluster.check_logs()
+
+
 def a_file_that_redis_left_is_kept() -> None:
     """AvowDB is started where Redis ran: the old file is named, and no SAVE writes over it."""
     old = b"REDIS0010\xfa\x09redis-ver\x067.0.15\xff" + bytes(8)
@@ -474,5 +511,5 @@ TESTS = [rules_that_only_the_old_server_knows_are_left_out,
          a_dump_file_arrives_whole_and_again_changes_nothing, an_append_only_directory_arrives,
          a_server_that_runs_is_followed_until_the_cut_over, a_server_that_forbids_psync_is_scanned,
          damaged_files_are_named_before_a_key_is_sent, a_saved_file_is_loaded_by_redis,
-         a_save_holds_neither_all_keys_nor_a_large_one_in_memory,
+         a_save_holds_neither_all_keys_nor_a_large_one_in_memory, sync_waits_in_line_while_another_save_runs,
          redis_cli_copies_the_data_as_a_file, a_file_that_redis_left_is_kept, users_of_an_acl_file_arrive]
