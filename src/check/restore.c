@@ -28,39 +28,6 @@ struct restore {
     uint64_t progress_us;    /* when it is told next */
 };
 
-/* --- where ------------------------------------------------------------------------------------ */
-
-static enum status refuse_inside(const char *place, const char *dir, const char *what,
-                                 struct error *e)
-{
-    char resolved[DISK_PATH_MAX];
-    if (disk_resolve(disk_real(), dir, resolved, NULL) != STATUS_OK ||
-        disk_path_below(place, resolved) == NULL)
-        return STATUS_OK;
-    return fail(e, STATUS_INVALID, "%.200s lies in the %s %.200s: restore to a directory outside",
-                place, what, resolved);
-}
-
-/* Each is looked at by itself: a backup, or a node's folder in the archive, may be a link. */
-static enum status check_apart(const struct restore *r, struct error *e)
-{
-    char place[DISK_PATH_MAX], series[DISK_PATH_MAX];
-    const bool is_chosen = strcmp(r->from.backup, r->o->backup) != 0; /* of the series named */
-    enum backup_kind kind;
-    if (!new_dir_place(r->o->dir, place))
-        return STATUS_OK;
-    enum status status = disk_join(series, r->o->backup, is_chosen ? "." : "..", e);
-    if (status == STATUS_OK && backup_kind_of(series, &kind, NULL) == STATUS_OK &&
-        kind == BACKUP_SERIES)
-        status = refuse_inside(place, series, "series of backups", e);
-    if (status == STATUS_OK)
-        status = refuse_inside(place, r->from.backup, "backup", e);
-    const struct restore_log archive = restore_source_archive(&r->from);
-    for (size_t i = 0; status == STATUS_OK && i < archive.source_count; i++)
-        status = refuse_inside(place, archive.sources[i].dir, "archive", e);
-    return status;
-}
-
 /* --- the state -------------------------------------------------------------------------------- */
 
 /* state/ of the backup becomes state/1/; the segments are compared here, and read later. */
@@ -137,8 +104,6 @@ static enum status restore(struct restore *r, struct error *e)
     const struct backup_manifest *m = &r->from.manifest;
     enum status status = restore_source_open(&r->from, r->o, e);
     const struct log_reset state = {m->index, m->term, buf_bytes(&m->config), NULL};
-    if (status == STATUS_OK)
-        status = check_apart(r, e);
     if (status == STATUS_OK)
         status = new_dir_begin(&r->to, r->o->dir, &state, e);
     if (status == STATUS_OK)

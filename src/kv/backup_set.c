@@ -266,23 +266,32 @@ enum status backup_refuse_as_node(struct disk *disk, const char *dir, struct err
                 "makes one of it", dir);
 }
 
-enum status backup_refuse_taken_name(struct disk *disk, const char *path, struct error *e)
+static bool is_name_of_series(const char *name)
 {
-    char parent[DISK_PATH_MAX];
-    const char *name = strrchr(path, '/') + 1;
-    bool is_series;
     int size = 0;
     sscanf(name, BACKUP_PART_PREFIX "%*[0-9]%n", &size);
-    if (number_named(name) == 0 && (size == 0 || name[size] != '\0'))
-        return STATUS_OK;
-    snprintf(parent, sizeof(parent), "%.*s", (int)(name - 1 - path), path);
-    const enum status status = disk_exists(disk, parent, "SERIES", &is_series, e);
-    if (status != STATUS_OK || !is_series)
-        return status;
-    return fail(e, STATUS_INVALID,
-                "%.200s lies in a series of backups, which takes that name for its own: choose "
-                "another directory",
-                path);
+    return number_named(name) != 0 || (size > 0 && name[size] == '\0');
+}
+
+enum status backup_refuse_taken_name(struct disk *disk, const char *path, struct error *e)
+{
+    char parent[DISK_PATH_MAX], *slash;
+    snprintf(parent, sizeof(parent), "%s", path);
+    while ((slash = strrchr(parent, '/')) != NULL) {
+        bool is_series = false;
+        *slash = '\0';
+        if (!is_name_of_series(slash + 1))
+            continue;
+        const enum status status = disk_exists(disk, parent, "SERIES", &is_series, e);
+        if (status != STATUS_OK)
+            return status;
+        if (is_series)
+            return fail(e, STATUS_INVALID,
+                        "%.200s lies in a series of backups, which takes the name %.40s for its "
+                        "own: choose another directory",
+                        path, slash + 1);
+    }
+    return STATUS_OK;
 }
 
 /* --- files ------------------------------------------------------------------------------------ */

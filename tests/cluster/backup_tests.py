@@ -679,41 +679,25 @@ def write_and_archive(node, *words) -> None:
     archived(node, int(node.info("raft")["raft_commit_index"]))
 
 
-def nothing_is_restored_into_its_own_source() -> None:
+def nothing_is_restored_into_a_backup_of_a_series() -> None:
     with Cluster(1, namespaces=False) as cluster:
         node, top = cluster.nodes[0], os.path.realpath(cluster.directory)
-        series, archive = top + "/series", top + "/archive"
-        node.options = ["--archive-dir", archive, "--archive-interval", "1"]
+        series = top + "/series"
         cluster.form()
+        node.call("SET", "key", "saved")
         backup(node, series)
         backup(node, top + "/other")
-        write_and_archive(node, "SET", "key", "archived")
         assert node.terminate() == 0
-        shutil.copytree(series + "/000001", top + "/alone")
-        os.rename(archive + "/node-1", top + "/moved")
-        os.symlink(top + "/moved", archive + "/node-1")
         os.symlink(series, top + "/link")
         os.symlink(series + "/000001/state", top + "/deep")
-        os.mkdir(series + "/empty")
-        os.symlink(series + "/empty", top + "/to-empty")
-        in_series = "lies in the series of backups " + series + ":"
         before = sorted(os.walk(top))
-        for source, target, cause in ((series, series + "/000009", in_series),
-                                      (series, series + "/000001/log/new/", in_series),
-                                      (series + "/000001", series + "/new", in_series),
-                                      (top + "/link", series + "/new", in_series),
-                                      (series, top + "/link/new", in_series),
-                                      (series, top + "/deep/../../new", in_series),
-                                      (series, top + "/to-empty", in_series),
-                                      (series, os.path.relpath(series + "/new"), in_series),
-                                      (top + "/alone", top + "/alone/new", "lies in the backup " + top + "/alone:"),
-                                      (series, archive + "/node-2", "lies in the archive " + archive + ":"),
-                                      (series, top + "/moved/new", "lies in the archive " + top + "/moved:"),
-                                      (series, top + "/other/000009", "lies in a series of backups")):
-            assert cause in check("restore", source, target, "--archive", archive, want=1), (source, target)
+        for target in (series + "/000009", series + "/000009/", series + "/000001/log/new", top + "/link/000009",
+                       top + "/deep/../../000009", top + "/deep/new", os.path.relpath(series + "/part-2"), top + "/other/000009"):
+            assert "lies in a series of backups" in check("restore", series, target, want=1), target
         assert sorted(os.walk(top)) == before
-        with Restored(series, "--archive", archive, into=series + "/../series-restored") as restored:
-            assert restored.call("GET", "key") == b"archived"
+        with Restored(series, into=series + "/trial") as restored:
+            assert restored.call("GET", "key") == b"saved"
+        assert "sound" in check("verify", series)
 
 
 def relative_paths_work_below_a_closed_directory() -> None:
@@ -876,5 +860,5 @@ TESTS = [backups_are_made_under_load_and_restored, volumes_of_their_own_take_bac
          a_gap_is_told_until_the_segments_before_it_are_removed, the_archive_of_a_new_node_begins_behind_its_snapshot,
          a_segment_that_a_kill_left_unfinished_is_removed, a_long_archive_is_listed_in_little_memory,
          a_save_without_a_leader_warns_in_the_log, a_node_that_is_behind_saves_nothing_and_its_backup_says_so,
-         nothing_is_restored_into_its_own_source, nothing_is_written_under_a_name_of_a_series_or_a_state,
+         nothing_is_restored_into_a_backup_of_a_series, nothing_is_written_under_a_name_of_a_series_or_a_state,
          relative_paths_work_below_a_closed_directory]
