@@ -16,7 +16,7 @@ OLD_SERVER = os.environ.get("AVOW_OLD_SERVER")
 OLD_LEVEL = int(os.environ.get("AVOW_OLD_LEVEL", "1"))
 OLD_HANDSHAKE = OLD_SERVER and OLD_LEVEL == 1
 CHECK = os.environ.get("AVOW_CHECK", "./avow-check")
-NEWEST = 23  # FEATURE_LEVEL_MAX
+NEWEST = 24  # FEATURE_LEVEL_MAX
 
 
 def make_old(node):
