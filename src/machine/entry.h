@@ -171,6 +171,7 @@ bool exec_decode_command(struct bytes from, struct arena *arena, struct request 
 #define FEATURE_LEVEL_WAITERS_BOUNDED 21 /* bounded.c, also when they are served */
 #define FEATURE_LEVEL_PARTS_DROPPED 21 /* those of removed nodes, by a CONFIG entry */
 #define FEATURE_LEVEL_EVICTS_CHANGED 22 /* evict_changed_key() */
+#define FEATURE_LEVEL_PARTS_PRICED 24 /* scripts pay for the part of a table or text that is used */
 #define FEATURE_LEVEL_NUMBERS_PRICED 5 /* scripts pay for numbers that become text */
 
 /* In the payload of a CONFIG entry, of any format: also one that this build cannot read further.

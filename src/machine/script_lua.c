@@ -452,6 +452,7 @@ static void push_strings(lua_State *L, const struct bytes *strings, uint32_t cou
 static void begin_counts(struct script_engine *e, uint32_t level)
 {
     e->prices_numbers = level >= FEATURE_LEVEL_NUMBERS_PRICED;
+    e->prices_parts = level >= FEATURE_LEVEL_PARTS_PRICED;
     e->numbers_keys = level >= FEATURE_LEVEL_OBJECT_KEYS;
     e->block_max = e->memory_max / 4;
     e->found_bytes = e->string_block = 0;

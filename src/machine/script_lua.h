@@ -72,6 +72,7 @@ struct script_engine {
     bool has_array_marks;       /* from FEATURE_LEVEL_JSON_ARRAYS on */
     bool has_raw_globals;       /* from FEATURE_LEVEL_RAW_GLOBALS on */
     bool prices_numbers;        /* from FEATURE_LEVEL_NUMBERS_PRICED on */
+    bool prices_parts;          /* from FEATURE_LEVEL_PARTS_PRICED on */
     uint64_t check_at;          /* when spent gets there: memory and host */
     size_t memory_max, block_max;
     size_t begin_bytes, collect_at; /* counted bytes: at the start; from where on to collect */

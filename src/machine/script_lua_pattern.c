@@ -369,15 +369,17 @@ static bool is_plain(struct bytes pattern)
 static int find_plain(lua_State *L, struct bytes text, struct bytes wanted, size_t from)
 {
     const struct bytes rest = bytes_from(text, from);
-    lua_charge_bytes(L, rest.size + wanted.size);
     const uint8_t *found = wanted.size == 0 || rest.size == 0
                                ? NULL
                                : memmem(rest.data, rest.size, wanted.data, wanted.size);
-    if (found == NULL && wanted.size > 0) {
+    const bool is_found = found != NULL || wanted.size == 0;
+    const size_t at = found == NULL ? from : (size_t)(found - bytes_data(text));
+    const size_t passed = is_found && engine_of(L)->prices_parts ? at - from : rest.size;
+    lua_charge_bytes(L, passed + wanted.size);
+    if (!is_found) {
         lua_pushnil(L);
         return 1;
     }
-    const size_t at = found == NULL ? from : (size_t)(found - bytes_data(text));
     lua_pushnumber(L, (lua_Number)(at + 1));
     lua_pushnumber(L, (lua_Number)(at + wanted.size));
     return 2;

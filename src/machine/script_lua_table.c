@@ -17,9 +17,21 @@ static size_t elements_of(lua_State *L)
     return lua_objlen(L, 1);
 }
 
+/* Lua takes an index as an int, and refuses what is no number. */
+static int64_t index_or(lua_State *L, int argument, int64_t otherwise)
+{
+    return lua_isnumber(L, argument) ? (int32_t)lua_arg_integer(L, argument) : otherwise;
+}
+
 static int table_concat(lua_State *L)
 {
-    lua_charge(L, engine_of(L)->prices_numbers ? 4 * elements_of(L) : elements_of(L) / 4);
+    const struct script_engine *e = engine_of(L);
+    int64_t count = (int64_t)elements_of(L);
+    if (e->prices_parts) {
+        const int64_t range = index_or(L, 4, count) - index_or(L, 3, 1) + 1;
+        count = MAX(0, MIN(count, range));
+    }
+    lua_charge(L, (uint64_t)(e->prices_numbers ? 4 * count : count / 4));
     return lua_call_stock(L);
 }
 
@@ -51,6 +63,11 @@ static int table_move(lua_State *L)
 /* Lua takes the position as an int, and moves each index from there on, also those below 1. */
 static int table_insert(lua_State *L)
 {
+    if (lua_gettop(L) == 2 && engine_of(L)->prices_parts) { /* the second is no position then */
+        luaL_checktype(L, 1, LUA_TTABLE);
+        lua_check_writable(L, 1);
+        return lua_call_stock(L);
+    }
     if (lua_gettop(L) == 3 && lua_istable(L, 1) && lua_isnumber(L, 2) &&
         engine_of(L)->run->outer->level >= FEATURE_LEVEL_INSERT_PRICED) {
         const int64_t position = (int32_t)lua_arg_integer(L, 2);

@@ -309,6 +309,44 @@ static void inserting_far_below_the_first_index_is_paid_for(void **state)
                         ":8\r\n");
 }
 
+static void linear_scripts_pay_linear_prices_from_level_24_on(void **state)
+{
+    static const char *const scripts[] = {
+        "local t = {} for i = 1, 5000 do table.insert(t, 1) end return #t",
+        "local t = {} for i = 1, 5000 do table.insert(t, '7') end return #t",
+        "local t, n = {}, 0 for i = 1, 5000 do t[i] = 'a' end "
+        "for i = 1, 5000, 10 do n = n + #table.concat(t, '', i, i + 9) end return n",
+        "local s, n, at = ('123456789,'):rep(5000), 0, 0 "
+        "while at < #s do at = s:find(',', at + 1, true) n = n + 1 end return n",
+    };
+    (void)state;
+    for (uint32_t level = 23; level <= 24; level++) {
+        struct world w;
+        world_init(&w, CACHE_BYTES);
+        world_raise_level(&w, level);
+        set_setting(&w, "script-instructions-max 1000000");
+        for (size_t i = 0; i < ARRAY_COUNT(scripts); i++)
+            assert_has(eval(&w, scripts[i]), level == 23 ? "script-instructions-max" : ":5000\r\n");
+        world_clear(&w);
+    }
+}
+
+static void what_moves_joins_or_searches_all_pays_for_all(void **state)
+{
+    static const char *const scripts[] = {
+        "local t = {} for i = 1, 5000 do table.insert(t, 1, 1) end",
+        "local t = {} for i = 1, 5000 do t[i] = '' end for i = 1, 500 do table.concat(t, '', 2) end",
+        "local s = ('a'):rep(50000) for i = 1, 5000 do s:find(',', 1, true) end",
+        "local s = ('a'):rep(50000) .. ',' for i = 1, 5000 do s:find(',', 1, true) end",
+    };
+    set_setting(*state, "script-instructions-max 1000000");
+    for (size_t i = 0; i < ARRAY_COUNT(scripts); i++)
+        assert_has(eval(*state, scripts[i]), "script-instructions-max");
+    assert_has(eval(*state, "table.concat({'a'}, '', 1, 2e9)"), "invalid value");
+    assert_string_equal(eval(*state, "return table.concat({'a'}, '', 2e9, -2e9)"), "$0\r\n\r\n");
+    assert_has(eval(*state, "table.insert(redis, 1)"), "readonly");
+}
+
 /* As on a node that stores the scripts which others run. */
 static void sources_that_are_only_checked_leave_no_garbage(void **state)
 {
@@ -409,6 +447,8 @@ int main(void)
         cmocka_unit_test(a_node_that_saw_the_level_rise_counts_as_one_that_starts),
         TEST(strings_of_earlier_runs_take_no_memory_from_a_script),
         TEST(inserting_far_below_the_first_index_is_paid_for),
+        cmocka_unit_test(linear_scripts_pay_linear_prices_from_level_24_on),
+        TEST(what_moves_joins_or_searches_all_pays_for_all),
         TEST(sources_that_are_only_checked_leave_no_garbage),
         TEST(large_scripts_do_not_all_stay_compiled),
         TEST(a_source_that_is_too_large_is_not_compiled),
