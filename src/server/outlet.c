@@ -55,18 +55,36 @@ static void set_pace(struct server *s, enum outlet_state state)
         shard_hold_large_reads(s->shard, state == OUTLET_HOLDS);
 }
 
-/* The connection's memory goes from before to size. */
-static void note_pace(struct server *s, size_t before, size_t size, size_t sent)
+/* The part of sent that is of the connection's first backlog in this hold. Pushes and small replies
+ * do not wait: a steady stream of them makes no room, and would keep reads waiting for ever. */
+static size_t take_awaited(struct conn *c, size_t sent)
 {
+    const uint64_t hold = c->server->outlet_pace.holds;
+    if (sent == 0 || c->unsent_bytes <= CONN_READ_SIZE)
+        return 0;
+    if (c->awaited_in_hold != hold) {
+        c->awaited_in_hold = hold;
+        c->awaited_bytes = sent + conn_unsent_bytes(c);
+    }
+    const size_t awaited = MIN(sent, c->awaited_bytes);
+    c->awaited_bytes -= awaited;
+    return awaited;
+}
+
+/* The connection's memory goes to size. */
+static void note_pace(struct conn *c, size_t size, size_t sent)
+{
+    struct server *s = c->server;
     struct outlet_pace *pace = &s->outlet_pace;
     pace->bytes += MIN(size, OUTLET_BYTES_MAX);
-    pace->bytes -= MIN(before, OUTLET_BYTES_MAX);
+    pace->bytes -= MIN(c->unsent_bytes, OUTLET_BYTES_MAX);
     if (pace->bytes <= OUTLET_BYTES_PACED) {
         if (pace->state != OUTLET_FREE)
             set_pace(s, OUTLET_FREE);
         return;
     }
-    pace->sent_bytes += before > CONN_READ_SIZE ? sent : 0;
+    pace->holds += pace->state == OUTLET_FREE;
+    pace->sent_bytes += take_awaited(c, sent);
     if (pace->state == OUTLET_FREE ||
         (pace->state == OUTLET_HOLDS && pace->sent_bytes >= PACE_BYTES))
         set_pace(s, OUTLET_HOLDS);
@@ -78,7 +96,7 @@ void outlet_note(struct conn *c, size_t sent)
     const size_t size = c->state == CONN_CLOSED ? 0 : c->out.capacity + c->parked_bytes;
     if (sent > 0 || c->out.size == 0) /* making a large reply may have taken this turn seconds */
         c->sent_us = conn_sendable_bytes(c) > CONN_READ_SIZE ? clock_boot_us() : s->now_us;
-    note_pace(s, c->unsent_bytes, size, sent);
+    note_pace(c, size, sent);
     s->unsent_bytes += size;
     s->unsent_bytes -= c->unsent_bytes;
     c->unsent_bytes = size;

@@ -30,7 +30,8 @@ enum outlet_state { OUTLET_FREE, OUTLET_HOLDS, OUTLET_GIVEN_UP };
 struct outlet_pace {
     enum outlet_state state;
     uint64_t bytes;      /* against OUTLET_BYTES_PACED */
-    uint64_t sent_bytes; /* by clients that had a backlog, */
+    uint64_t holds;      /* times that it was exceeded */
+    uint64_t sent_bytes; /* of the backlogs that reads wait for, */
     uint64_t since_us;   /* since then */
 };
 

@@ -319,7 +319,7 @@ static void large_reads_wait_for_clients_that_read_but_not_for_others(void **sta
     for (int i = 0; i < 10; i++) {
         assert_true(fake.holds_large_reads);
         s->now_us += 1500000;
-        hold_memory(c[2], 100 << 20, 16 << 20);
+        hold_memory(c[0], 600 << 20, 16 << 20);
         outlet_turn(s);
     }
     s->now_us += 2500000;
@@ -337,6 +337,31 @@ static void large_reads_wait_for_clients_that_read_but_not_for_others(void **sta
     assert_int_equal(s->conn_count, 3);
     close(clients[0]);
     close(clients[1]);
+}
+
+/* As a busy pipeline, subscriber or replica has it. */
+static void a_backlog_that_is_filled_again_keeps_no_large_read_waiting(void **state)
+{
+    struct world *w = *state;
+    struct server *s = w->server;
+    int clients[2];
+    struct conn *const slow[] = {connect_one(s, &clients[0]), connect_one(s, &clients[1])};
+    hold_memory(slow[0], 300 << 20, 0);
+    hold_memory(slow[1], 300 << 20, 0);
+    for (int hold = 0; hold < 2; hold++) {
+        hold_memory(w->conn, 16 << 20, 0);
+        for (int i = 1; i <= 4; i++) {
+            s->now_us += 1500000;
+            hold_memory(w->conn, 16 << 20, 16 << 20);
+            outlet_turn(s);
+            assert_int_equal(fake.holds_large_reads, i < 4); /* it had 32 MiB at first */
+        }
+        hold_memory(w->conn, 0, 0);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(slow); i++) {
+        hold_memory(slow[i], 0, 0);
+        close(clients[i]);
+    }
 }
 
 int main(void)
@@ -358,6 +383,7 @@ int main(void)
         TEST(a_client_is_read_again_when_the_replies_of_others_have_gone),
         TEST(who_has_read_while_the_loop_stood_still_stays),
         TEST(large_reads_wait_for_clients_that_read_but_not_for_others),
+        TEST(a_backlog_that_is_filled_again_keeps_no_large_read_waiting),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
