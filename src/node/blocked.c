@@ -91,7 +91,6 @@ void blocked_reader(struct shard *s, struct record *record, const struct read_ru
     machine_reader_record(run->reader, b);
     record_move(&b->record, record);
     b->record.is_blocked = true;
-    b->record.slot->runs_again = false;
     if (b->record.wait_until_us == 0)
         b->record.wait_until_us = until_us(s, run->timeout_ms);
     set_due(s, b, b->record.wait_until_us);
@@ -165,7 +164,8 @@ static bool host_reader_leaves(void *context, void *record, const struct request
     const bool has_room = s->woken_bytes < WOKEN_BYTES_MAX && !s->holds_large_reads;
     if (has_room || slot == NULL || slot->owner == NULL || b->ends)
         return false;
-    slot->runs_again = true;
+    if (s->o.host->wakes != NULL)
+        s->o.host->wakes(s->o.context, slot);
     b->record.is_blocked = false;
     b->record.since_us = s->now_us; /* its wait for an entry is no latency (PHASE_READ) */
     cold_take(s, request, &b->record);

@@ -31,7 +31,6 @@ struct reply_slot {
     bool is_urgent;    /* set by the host, in reply_begin at the latest: it may not be late */
     bool is_last;      /* the same: no later request of its owner is in flight */
     bool has_waited;   /* set by the shard: for the disk, for room or behind a late reply */
-    bool runs_again;   /* the same: a read that was blocked is woken, and may yet block again */
     uint64_t worker_us; /* set by the shard: so long it ran in a worker, before reply_begin */
     uint64_t store_work; /* the same, before reply_end: cache_store_work() of its apply; before
                             is_late: what is left to the worker */
@@ -59,6 +58,8 @@ struct shard_host {
                       const struct command *command);
     /* The request of slot waits in the log's state; its reply is begun again some day. */
     void (*waits)(void *context, struct reply_slot *slot);
+    /* It waits no more, but runs again as a read, and may yet wait again. Or NULL. */
+    void (*wakes)(void *context, struct reply_slot *slot);
     /* The request of slot has taken effect; a worker makes its reply, which is begun again then.
      * Later requests of its owner may be answered first, unless it is a script: that may yet run
      * again, or move. Or NULL. */

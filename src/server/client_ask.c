@@ -14,10 +14,8 @@
 
 static bool is_on_its_way(const struct conn *c)
 {
-    if (c->blocked != NULL)
-        return c->blocked->shard.runs_again;
-    return c->state == CONN_ALONE && c->last != NULL && c->last->info != NULL &&
-           (c->last->info->command->flags & CMD_BLOCKING);
+    return c->blocked == NULL && c->state == CONN_ALONE && c->last != NULL &&
+           c->last->info != NULL && (c->last->info->command->flags & CMD_BLOCKING);
 }
 
 bool client_is_on_its_way(struct server *s, uint64_t id)
@@ -28,10 +26,8 @@ bool client_is_on_its_way(struct server *s, uint64_t id)
 
 static enum client_answer unblock(struct server *s, struct conn *c, bool with_error)
 {
-    if (is_on_its_way(c))
-        return CLIENT_ON_ITS_WAY;
     if (c->blocked == NULL)
-        return CLIENT_NOT_DONE;
+        return is_on_its_way(c) ? CLIENT_ON_ITS_WAY : CLIENT_NOT_DONE;
     if (c->blocked->pending != NULL) {
         if (c->blocked->pending->kind != PENDING_WAIT) /* SYNC */
             return CLIENT_NOT_DONE;

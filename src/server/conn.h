@@ -275,6 +275,8 @@ struct buf *slot_out(struct slot *slot);
 /* Its request waits for what others do: no more is taken, but its client's end is noticed. Until it
  * completes, or the connection closes. Again for a slot that waits already: nothing. */
 void slot_block(struct slot *slot);
+/* It waits for others no more: it is on its way, as before slot_block(). */
+void slot_wake(struct slot *slot);
 /* It has read, and its reply comes later. No more of its connection goes into the log meanwhile. */
 void slot_make_late(struct slot *slot);
 /* Bytes that its connection has not sent, outside of slot_out(). */

@@ -207,6 +207,12 @@ static void unblock(struct conn *c)
     conn_watch_end(c, false);
 }
 
+void slot_wake(struct slot *slot)
+{
+    CHECK(slot == slot->conn->blocked);
+    unblock(slot->conn);
+}
+
 void slot_complete(struct slot *slot)
 {
     struct conn *c = slot->conn;

@@ -235,6 +235,12 @@ static void host_waits(void *context, struct reply_slot *shard)
     slot_block(slot_of(shard));
 }
 
+static void host_wakes(void *context, struct reply_slot *shard)
+{
+    (void)context;
+    slot_wake(slot_of(shard));
+}
+
 static void host_is_late(void *context, struct reply_slot *shard)
 {
     const struct server *s = context;
@@ -464,6 +470,7 @@ const struct shard_host server_shard_host = {
     .reply_begin = host_reply_begin,
     .reply_end = host_reply_end,
     .waits = host_waits,
+    .wakes = host_wakes,
     .is_late = host_is_late,
     .read_moves = host_read_moves,
     .read_follows = host_read_follows,

@@ -125,6 +125,14 @@ static void host_waits(void *context, struct reply_slot *slot)
     r->waits = true;
 }
 
+static void host_wakes(void *context, struct reply_slot *slot)
+{
+    (void)context;
+    struct sw_request *r = container_of(slot, struct sw_request, slot);
+    assert_true(r->waits);
+    r->waits = false;
+}
+
 static void host_changed(void *context, const struct exec *x, const struct key_change *change)
 {
     (void)context;
@@ -197,6 +205,7 @@ static const struct shard_host host = {
     .reply_begin = reply_begin,
     .reply_end = reply_end,
     .waits = host_waits,
+    .wakes = host_wakes,
     .read_moves = host_read_moves,
     .read_follows = host_read_follows,
     .prepared = host_prepared,

@@ -387,12 +387,12 @@ static void a_reader_that_runs_again_says_so_until_it_blocks_again(void **state)
     shard_hold_large_reads(w.shard, true);
     add_large_entry(&w);
     turns(&w);
-    assert_true(reader.slot.runs_again);
+    assert_false(reader.waits);
     sw_write(&w, NULL, "DEL s");
     turns(&w);
     shard_hold_large_reads(w.shard, false);
     sw_settle(&w);
-    assert_false(reader.slot.runs_again);
+    assert_true(reader.waits);
     assert_true(shard_unblock_read(w.shard, &reader.slot, false));
     sw_settle(&w);
     assert_string_equal(sw_reply(&reader), "*-1\r\n");

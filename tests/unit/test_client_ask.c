@@ -206,7 +206,7 @@ static void a_reader_that_runs_again_is_on_its_way(void **state)
     struct world *w = *state;
     send_text(w, "XREAD BLOCK 0 STREAMS s $\r\n");
     slot_block(w->conn->first);
-    w->conn->first->shard.runs_again = true;
+    slot_wake(w->conn->first);
     ask(w, CLIENT_UNBLOCK_ERROR, w->conn->id);
     client_questions_turn(w->server);
     assert_int_equal(fake.relayed.size, 0);

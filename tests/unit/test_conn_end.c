@@ -102,6 +102,33 @@ static void who_waits_for_others_and_sends_nothing_more_is_given_up(void **state
     assert_int_equal(w->server->conn_count, 0);
 }
 
+static void wake_a_reader_and_finish_sending(struct world *w)
+{
+    send_text(w, "XREAD BLOCK 0 STREAMS s $\r\nECHO e\r\n");
+    slot_block(w->conn->first);
+    turn(w);
+    slot_wake(w->conn->first);
+    finish_sending(w);
+    assert_string_equal(received(w), "");
+}
+
+static void a_woken_reader_that_sends_nothing_more_is_answered(void **state)
+{
+    struct world *w = *state;
+    wake_a_reader_and_finish_sending(w);
+    fake_answer(w->server, 0, "+entry\r\n");
+    assert_string_equal(received(w), "+entry\r\n$1\r\ne\r\n<end>");
+}
+
+static void a_woken_reader_that_sends_nothing_more_is_given_up_if_it_blocks_again(void **state)
+{
+    struct world *w = *state;
+    wake_a_reader_and_finish_sending(w);
+    slot_block(w->conn->first);
+    assert_string_equal(received(w), "<end>");
+    assert_true(fake.calls[0].is_forgotten);
+}
+
 static void a_subscriber_that_sends_nothing_more_is_let_go(void **state)
 {
     struct world *w = *state;
@@ -260,6 +287,8 @@ int main(void)
         TEST(more_requests_than_are_taken_at_once_are_answered_behind_the_end),
         TEST(a_pause_outlasts_the_end_of_what_a_client_sends),
         TEST(who_waits_for_others_and_sends_nothing_more_is_given_up),
+        TEST(a_woken_reader_that_sends_nothing_more_is_answered),
+        TEST(a_woken_reader_that_sends_nothing_more_is_given_up_if_it_blocks_again),
         TEST(a_subscriber_that_sends_nothing_more_is_let_go),
         TEST(a_reset_behind_the_end_is_noticed),
         TEST(the_end_of_a_blocked_client_is_noticed),

@@ -1,0 +1,55 @@
+"""room_tests.py -- reads that are dropped and wait, because too much of other replies is unsent (src/server/outlet.h)."""
+from __future__ import annotations
+
+import contextlib
+import socket
+from collections.abc import Iterator
+
+from avow import Client, Cluster, Node
+from snapshot_tests import wait_for
+
+LARGE = b"v" * (1 << 20)
+
+
+@contextlib.contextmanager
+def one_node(*options: str) -> Iterator[Node]:
+    with Cluster(1, namespaces=False, options=options) as cluster:
+        cluster.form()
+        assert cluster.nodes[0].call("SET", "large", LARGE) == b"OK"
+        yield cluster.nodes[0]
+        cluster.check_logs()
+
+
+@contextlib.contextmanager
+def no_room(node: Node) -> Iterator[None]:
+    """Three clients leave 540 MiB unread. Reads wait 2 s for them at most: a slow run passes without a wait."""
+    with contextlib.ExitStack() as stack:
+        for _ in range(3):
+            client = stack.enter_context(contextlib.closing(Client(node.address)))
+            client.send("MGET", *["large"] * 180)
+            assert client.socket.recv(1) == b"*"
+        yield
+        assert node.call("GET", "formed") == b"1"  # what was sent before has had its turn
+
+
+def blocked(node: Node, command: str) -> Client:
+    client = Client(node.address)
+    client.send(*command.split())
+    wait_for("it does not wait", lambda: node.info("clients")["blocked_clients"] == "1")
+    return client
+
+
+def a_woken_reader_that_has_finished_sending_gets_its_entry() -> None:
+    for options in ((), ("--io-threads", "2", "--io-threads-load", "0")):
+        with one_node(*options) as node:
+            reader = blocked(node, "XREAD BLOCK 0 STREAMS s $")
+            with no_room(node):
+                node.call("XADD", "s", "1-1", "f", LARGE)
+                reader.socket.shutdown(socket.SHUT_WR)
+            assert reader.receive() == [[b"s", [[b"1-1", [b"f", LARGE]]]]]
+            assert reader.socket.recv(1) == b""
+
+
+TESTS = [
+    a_woken_reader_that_has_finished_sending_gets_its_entry,
+]
