@@ -39,11 +39,9 @@ static void note_slow(const struct conn *c, const struct command_info *info, uin
     slowlog_add(&s->command_logs[COMMAND_LOG_SLOW], &event, (uint64_t)s->config.slowlog_max_len);
 }
 
-static void count_errors(struct stats *stats, const struct reply *reply, uint32_t count)
+static void count_errors(struct stats *stats, const char *code, bool is_scripts, uint32_t count)
 {
-    const char *code =
-        reply->is_scripts_code ? stats_script_code(stats, reply->error_code) : reply->error_code;
-    stats_count_errors(stats, code, count);
+    stats_count_errors(stats, is_scripts ? stats_script_code(stats, code) : code, count);
 }
 
 static bool reply_is_error(struct slot *slot)
@@ -61,7 +59,7 @@ static bool account_errors(struct slot *slot, const struct reply *reply)
         return true; /* they are those of its commands */
     if (slot->kind == SLOT_WATCH)
         return true; /* its client is not told */
-    count_errors(&slot->conn->server->stats, reply,
+    count_errors(&slot->conn->server->stats, reply->error_code, reply->is_scripts_code,
                  is_exec ? 1 : reply->errors - reply->errors_counted);
     const bool is_rejected =
         (info->command->flags & CMD_DENY_OOM) && strcmp(reply->error_code, "OOM") == 0;
@@ -91,6 +89,26 @@ void dispatch_begin_parts(const struct slot *slot)
     s->part_from = slot->reply_from;
 }
 
+/* What a command of an EXEC adds to the statistics. */
+struct part_count {
+    struct command_info *info;
+    uint64_t ticks;
+    bool has_failed;
+    uint32_t errors; /* not counted yet */
+    bool is_scripts_code;
+    char error_code[ERROR_CODE_MAX];
+};
+
+static void count_part(struct server *s, const struct part_count *part)
+{
+    s->stats.commands++;
+    command_info_called(part->info, part->ticks, s->config.latency_tracking);
+    if (!part->has_failed)
+        return;
+    count_errors(&s->stats, part->error_code, part->is_scripts_code, part->errors);
+    part->info->failed++;
+}
+
 void dispatch_account_part(struct server *s, const struct exec *x)
 {
     struct command_info *info = commands_info_of(s->commands, x->command);
@@ -100,13 +118,18 @@ void dispatch_account_part(struct server *s, const struct exec *x)
         ticks = ticks_of_worker(x->worker_us);
         s->part_errors = s->part_errors_counted = 0;
     }
-    s->stats.commands++;
-    command_info_called(info, ticks, s->config.latency_tracking);
+    struct part_count part = {.info = info, .ticks = ticks};
     if (x->reply.errors > s->part_errors) {
         const uint32_t counted = x->reply.errors_counted - s->part_errors_counted;
-        count_errors(&s->stats, &x->reply, x->reply.errors - s->part_errors - counted);
-        info->failed++;
+        part.has_failed = true;
+        part.errors = x->reply.errors - s->part_errors - counted;
+        part.is_scripts_code = x->reply.is_scripts_code;
+        memcpy(part.error_code, x->reply.error_code, sizeof(part.error_code));
     }
+    if (s->is_in_read)
+        buf_append(&s->part_counts, &part, sizeof(part));
+    else
+        count_part(s, &part);
     if (ticks >= s->slow_ticks) {
         struct buf words = {0};
         const struct bytes *args =
@@ -120,4 +143,12 @@ void dispatch_account_part(struct server *s, const struct exec *x)
     s->part_begun = now;
     s->part_errors = x->reply.errors;
     s->part_errors_counted = x->reply.errors_counted;
+}
+
+void dispatch_end_parts(struct server *s, bool is_dropped)
+{
+    const struct part_count *parts = (const void *)buf_bytes(&s->part_counts).data;
+    for (size_t i = 0; !is_dropped && i < s->part_counts.size / sizeof(*parts); i++)
+        count_part(s, &parts[i]);
+    buf_recycle(&s->part_counts);
 }

@@ -38,5 +38,7 @@ void dispatch_account(struct slot *slot, const struct reply *reply);
  * since the one before, the first that since slot->begun. */
 void dispatch_begin_parts(const struct slot *slot);
 void dispatch_account_part(struct server *s, const struct exec *x);
+/* Those of a read are counted when it has ended, unless it is dropped and runs again. */
+void dispatch_end_parts(struct server *s, bool is_dropped);
 
 #endif

@@ -90,7 +90,7 @@ static void note_miss(struct server *s, uint32_t db, struct bytes key)
 {
     buf_append_le32(&s->misses, db);
     buf_append_sized(&s->misses, key);
-    if (!s->holds_misses || s->misses.size > MISSES_BYTES_MAX)
+    if (!s->is_in_read || s->misses.size > MISSES_BYTES_MAX)
         tell_misses(s);
 }
 
@@ -159,14 +159,8 @@ void events_ends(struct server *s, const struct exec *x)
         note_miss(s, x->db, w->absent[i]);
 }
 
-void events_read_begins(struct server *s)
-{
-    s->holds_misses = true;
-}
-
 void events_read_ends(struct server *s, bool is_dropped)
 {
-    s->holds_misses = false;
     if (s->misses.size == 0)
         return;
     if (is_dropped)

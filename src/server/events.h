@@ -16,7 +16,6 @@ bool events_begins(struct server *s, const struct exec *x);
 void events_ends(struct server *s, const struct exec *x);
 /* The misses of a read are told when it has ended, unless it is dropped: a script that comes to a
  * write, or a read that meets an expired key, runs again and would tell them twice. */
-void events_read_begins(struct server *s);
 void events_read_ends(struct server *s, bool is_dropped);
 
 #endif

@@ -286,12 +286,16 @@ static bool host_read_follows(void *context, struct reply_slot *shard)
 
 static void host_read_begins(void *context)
 {
-    events_read_begins(context);
+    ((struct server *)context)->is_in_read = true;
 }
 
 static void host_read_ends(void *context, bool is_dropped)
 {
-    events_read_ends(context, is_dropped);
+    struct server *s = context;
+    s->is_in_read = false;
+    if (s->part_counts.size > 0)
+        dispatch_end_parts(s, is_dropped);
+    events_read_ends(s, is_dropped);
 }
 
 /* One command may tell of several changes. */

@@ -195,8 +195,9 @@ struct server {
     uint32_t part_errors_counted; /* of these, as in struct reply */
     size_t part_from;            /* and where its reply begins */
     struct script_trail script_trail;
-    struct buf misses; /* of the read that runs (events.h): db:4 size:4 key, for each */
-    bool holds_misses;
+    bool is_in_read;               /* a read runs, which may yet be dropped: */
+    struct buf part_counts;        /* the commands of its transaction (account.c), */
+    struct buf misses;             /* and its misses (events.h): db:4 size:4 key, for each */
     struct miss_watch *miss_watch; /* of the command that runs (events.c); NULL: none */
     struct queue monitors; /* struct conn */
     struct complaints tls_strangers; /* on the port without TLS */

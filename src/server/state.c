@@ -92,6 +92,7 @@ void server_clear(struct server *s)
     acl_log_clear(&s->acl_log);
     acl_free(s->first_acl);
     buf_clear(&s->script_trail.lines);
+    buf_clear(&s->part_counts);
     commands_info_free(s->commands);
     arena_clear(&s->arena);
     buf_clear(&s->discard);

@@ -2,7 +2,9 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import socket
+import time
 from collections.abc import Iterator
 
 from avow import Client, Cluster, Node
@@ -50,6 +52,32 @@ def a_woken_reader_that_has_finished_sending_gets_its_entry() -> None:
             assert reader.socket.recv(1) == b""
 
 
+def counts(node: Node) -> list[str]:
+    """Of the transaction below."""
+    info = node.info("everything")
+    calls = [re.sub(r"usec\w*=[\d.]+,", "", info["cmdstat_" + name]) for name in ("strlen", "llen")]
+    return [*calls, info["errorstat_WRONGTYPE"], info["keyspace_misses"]]
+
+
+def a_transaction_that_runs_again_is_counted_once() -> None:
+    """First it waits for room, then for the expiry of its key."""
+    with one_node() as node:
+        client = Client(node.address)
+        client.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        for key, value in (("large", LARGE), ("expired", None)):
+            client.call("SET", "expired", 1, "PX", 1)
+            time.sleep(0.01)
+            client.call("CONFIG", "RESETSTAT")
+            for line in ("MULTI", "STRLEN none", "LLEN large", "GET " + key):
+                client.call(*line.split())
+            with no_room(node) if value else contextlib.nullcontext():
+                client.send("EXEC")
+            assert client.receive()[2] == value
+            assert counts(node) == ["calls=1,rejected_calls=0,failed_calls=0", "calls=1,rejected_calls=0,failed_calls=1", "count=1",
+                                    "1" if value else "2"], (key, counts(node))
+
+
 TESTS = [
     a_woken_reader_that_has_finished_sending_gets_its_entry,
+    a_transaction_that_runs_again_is_counted_once,
 ]
