@@ -91,6 +91,7 @@ void blocked_reader(struct shard *s, struct record *record, const struct read_ru
     machine_reader_record(run->reader, b);
     record_move(&b->record, record);
     b->record.is_blocked = true;
+    b->record.slot->has_blocked = true;
     if (b->record.wait_until_us == 0)
         b->record.wait_until_us = until_us(s, run->timeout_ms);
     set_due(s, b, b->record.wait_until_us);

@@ -31,6 +31,7 @@ struct reply_slot {
     bool is_urgent;    /* set by the host, in reply_begin at the latest: it may not be late */
     bool is_last;      /* the same: no later request of its owner is in flight */
     bool has_waited;   /* set by the shard: for the disk, for room or behind a late reply */
+    bool has_blocked;  /* the same: it is a read that has waited for a change of its keys */
     uint64_t worker_us; /* set by the shard: so long it ran in a worker, before reply_begin */
     uint64_t store_work; /* the same, before reply_end: cache_store_work() of its apply; before
                             is_late: what is left to the worker */

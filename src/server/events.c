@@ -5,7 +5,7 @@
 #include "keyspace/keyspace.h"
 #include "keyspace/object.h"
 
-#define MISSES_BYTES_MAX ((size_t)1 << 20) /* more are told while their read runs */
+#define MISSES_BYTES_MAX ((size_t)1 << 20) /* of scripts and patterns; more are told at once */
 
 /* Memory of the command's arena. */
 struct miss_watch {
@@ -86,11 +86,13 @@ static void tell_misses(struct server *s)
     buf_clear(&s->misses);
 }
 
-static void note_miss(struct server *s, uint32_t db, struct bytes key)
+/* The size of a request bounds the misses among its own arguments. */
+static void note_miss(struct server *s, const struct exec *x, struct bytes key)
 {
-    buf_append_le32(&s->misses, db);
+    const bool is_bounded = !x->in_script && !x->command->has_patterns;
+    buf_append_le32(&s->misses, x->db);
     buf_append_sized(&s->misses, key);
-    if (!s->is_in_read || s->misses.size > MISSES_BYTES_MAX)
+    if (!s->is_in_read || (!is_bounded && s->misses.size > MISSES_BYTES_MAX))
         tell_misses(s);
 }
 
@@ -118,7 +120,7 @@ static void on_miss(void *context, struct bytes name)
         w->told_count++;
     else if (!is_made_by_pattern(w, name))
         return;
-    note_miss(s, w->exec->db, name);
+    note_miss(s, w->exec, name);
 }
 
 bool events_begins(struct server *s, const struct exec *x)
@@ -156,7 +158,7 @@ void events_ends(struct server *s, const struct exec *x)
     if (x->reply.errors > w->errors_before && !looks_first)
         return;
     for (size_t i = w->told_count; i < w->absent_count; i++)
-        note_miss(s, x->db, w->absent[i]);
+        note_miss(s, x, w->absent[i]);
 }
 
 void events_read_ends(struct server *s, bool is_dropped)

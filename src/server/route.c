@@ -334,6 +334,8 @@ static bool host_begins(void *context, const struct exec *x)
     if (s->hot_keys.is_on)
         hot_keys_note(&s->hot_keys, x);
     tracking_begins(x);
+    if (slot != NULL && slot->shard.has_blocked) /* its first run has told its misses */
+        return false;
     return events_begins(s, x);
 }
 

@@ -44,8 +44,10 @@ def a_read_that_runs_again_tells_its_misses_once() -> None:
         client.call("SET", "k", "v", "PX", 1)
         wait_for("it does not expire", lambda: client.call("GET", "k") is None)
         assert events(listener, client).count("0 keymiss k") == 1
-        keys = ["%01000d" % i for i in range(1500)]  # more than are held back
+        keys = ["%01000d" % i for i in range(1500)]  # more than are held back for a script
         client.call("MGET", *keys)
+        assert events(listener, client) == ["0 keymiss " + key for key in keys]
+        client.call("EVAL", "redis.call('mget', unpack(ARGV))", 0, *keys)
         assert events(listener, client) == ["0 keymiss " + key for key in keys]
 
 

@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator
 
 from avow import Client, Cluster, Node
+from event_tests import events
 from snapshot_tests import wait_for
 
 LARGE = b"v" * (1 << 20)
@@ -77,7 +78,27 @@ def a_transaction_that_runs_again_is_counted_once() -> None:
                                     "1" if value else "2"], (key, counts(node))
 
 
+def misses_are_told_once() -> None:
+    with one_node("--notify-keyspace-events", "E$m") as node:
+        client, listener = Client(node.address), Client(node.address)
+        listener.call("PSUBSCRIBE", "__keyevent@*")
+        for number, room in enumerate((contextlib.nullcontext(), no_room(node))):
+            reader = blocked(node, "XREAD BLOCK 0 STREAMS s%d none $ $" % number)
+            with room:
+                node.call("XADD", "s%d" % number, "1-1", "f", LARGE)
+            assert reader.receive()[0][1] == [[b"1-1", [b"f", LARGE]]]
+            assert events(listener, client) == ["0 keymiss s%d" % number, "0 keymiss none"]
+        keys = ["%01000d" % i for i in range(1500)]
+        its_id = client.call("CLIENT", "ID")
+        with no_room(node):
+            client.send("MGET", *keys, "large")
+            wait_for("it is not read", lambda: "cmd=mget" in node.call("CLIENT", "LIST", "ID", its_id).decode())
+        assert client.receive() == [None] * len(keys) + [LARGE]
+        assert events(listener, client) == ["0 keymiss " + key for key in keys]
+
+
 TESTS = [
     a_woken_reader_that_has_finished_sending_gets_its_entry,
     a_transaction_that_runs_again_is_counted_once,
+    misses_are_told_once,
 ]
