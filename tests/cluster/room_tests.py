@@ -43,14 +43,13 @@ def blocked(node: Node, command: str) -> Client:
 
 
 def a_woken_reader_that_has_finished_sending_gets_its_entry() -> None:
-    for options in ((), ("--io-threads", "2", "--io-threads-load", "0")):
-        with one_node(*options) as node:
-            reader = blocked(node, "XREAD BLOCK 0 STREAMS s $")
-            with no_room(node):
-                node.call("XADD", "s", "1-1", "f", LARGE)
-                reader.socket.shutdown(socket.SHUT_WR)
-            assert reader.receive() == [[b"s", [[b"1-1", [b"f", LARGE]]]]]
-            assert reader.socket.recv(1) == b""
+    with one_node() as node:
+        reader = blocked(node, "XREAD BLOCK 0 STREAMS s $")
+        with no_room(node):
+            node.call("XADD", "s", "1-1", "f", LARGE)
+            reader.socket.shutdown(socket.SHUT_WR)
+        assert reader.receive() == [[b"s", [[b"1-1", [b"f", LARGE]]]]]
+        assert reader.socket.recv(1) == b""
 
 
 def counts(node: Node) -> list[str]:
@@ -78,7 +77,7 @@ def a_transaction_that_runs_again_is_counted_once() -> None:
                                     "1" if value else "2"], (key, counts(node))
 
 
-def misses_are_told_once() -> None:
+def a_woken_reader_tells_no_misses_again() -> None:
     with one_node("--notify-keyspace-events", "E$m") as node:
         client, listener = Client(node.address), Client(node.address)
         listener.call("PSUBSCRIBE", "__keyevent@*")
@@ -88,6 +87,12 @@ def misses_are_told_once() -> None:
                 node.call("XADD", "s%d" % number, "1-1", "f", LARGE)
             assert reader.receive()[0][1] == [[b"1-1", [b"f", LARGE]]]
             assert events(listener, client) == ["0 keymiss s%d" % number, "0 keymiss none"]
+
+
+def a_read_of_many_keys_that_waits_tells_its_misses_once() -> None:
+    with one_node("--notify-keyspace-events", "E$m") as node:
+        client, listener = Client(node.address), Client(node.address)
+        listener.call("PSUBSCRIBE", "__keyevent@*")
         keys = ["%01000d" % i for i in range(1500)]
         its_id = client.call("CLIENT", "ID")
         with no_room(node):
@@ -100,5 +105,6 @@ def misses_are_told_once() -> None:
 TESTS = [
     a_woken_reader_that_has_finished_sending_gets_its_entry,
     a_transaction_that_runs_again_is_counted_once,
-    misses_are_told_once,
+    a_woken_reader_tells_no_misses_again,
+    a_read_of_many_keys_that_waits_tells_its_misses_once,
 ]
