@@ -161,6 +161,32 @@ uint64_t expire_fields_gone(const struct keyspace *k)
     return k->fields_expired;
 }
 
+/* The key of a row of the index, or the fields that it stands for. Until memory has the key, it
+ * counts as one. */
+static struct due_told tell_entry(struct keyspace *k, uint32_t selected, struct bytes entry,
+                                  struct expire_look look, const struct missing_rows *missing)
+{
+    struct due_told n = {.seen = 1};
+    struct bytes row;
+    struct meta meta;
+    buf_reset(&k->key);
+    buf_append_u8(&k->key, 'K');
+    buf_append_bytes(&k->key, bytes_from(entry, EXPIRY_KEY_DB));
+    const struct bytes key = buf_bytes(&k->key);
+    if (cache_lacks(k->cache, key)) {
+        missing->tell(missing->context, key);
+        n.told = 1;
+    } else if (cache_peek(k->cache, key, &row) && meta_parse(key, row, &meta) &&
+               meta.type == TYPE_HASH && meta.version != 0 && meta.fields.size > 0) {
+        struct object o;
+        object_open_due(k, selected, bytes_from(entry, EXPIRY_KEY_NAME), &o);
+        n = object_tell_due(&o, look, missing);
+        n.seen = MAX(n.seen, 1);
+        object_close(&o);
+    }
+    return n;
+}
+
 uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
                              const struct missing_rows *missing)
 {
@@ -174,16 +200,11 @@ uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
     open_look(k, &cursor, end, look.limit);
     while (seen < look.limit && told < look.missing_max &&
            next_entry(k, &cursor, &selected, &key)) {
-        seen++;
-        if (missing == NULL)
-            continue;
-        buf_reset(&k->key);
-        buf_append_u8(&k->key, 'K');
-        buf_append_bytes(&k->key, bytes_from(key, EXPIRY_KEY_DB));
-        if (cache_lacks(k->cache, buf_bytes(&k->key))) {
-            missing->tell(missing->context, buf_bytes(&k->key));
-            told++;
-        }
+        const struct expire_look rest = {look.now_ms, look.limit - seen, look.missing_max - told};
+        const struct due_told n = missing == NULL ? (struct due_told){.seen = 1}
+                                                  : tell_entry(k, selected, key, rest, missing);
+        seen += n.seen;
+        told += n.told;
     }
     const bool is_cut = cursor.is_paused || told >= look.missing_max;
     cache_cursor_close(&cursor);

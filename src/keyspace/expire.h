@@ -23,9 +23,10 @@ uint64_t expire_deadlines_set(const struct keyspace *k);
 /* How many fields have expired since then. */
 uint64_t expire_fields_gone(const struct keyspace *k);
 
-/* Tells the rows that expire_due(limit) would read from the store at now_ms, up to missing_max of
- * them; missing may be NULL. Returns a limit with which it reads no others, and passes few rows
- * that are gone: limit itself, unless there are more. */
+/* Tells the rows that expire_due(limit) would read from the store at now_ms, of up to missing_max
+ * keys and fields; missing may be NULL. Fields are told once their key is there. Returns a limit
+ * with which it reads no others, and passes few rows that are gone: limit itself, unless there are
+ * more. */
 struct expire_look {
     uint64_t now_ms;
     uint32_t limit, missing_max;

@@ -222,17 +222,23 @@ uint64_t object_hide_due(struct object *o)
     return latest;
 }
 
-bool object_is_all_due(struct object *o)
+/* From when on the hash is dropped as a whole; 0: never. */
+static uint64_t all_due_at(struct object *o)
 {
     if (object_is_packed(o) || o->count < DROPPED_MIN || get_le64(o->fields + TIMED) != o->count)
-        return false;
+        return 0;
     struct object_cursor cursor;
     struct bytes field;
     uint64_t deadline;
     object_seek(o, &cursor, SPACE_DUE, BYTES_NONE, BACKWARD); /* the last to be due */
-    const bool is_due = walk_due(&cursor, &field, &deadline);
+    const bool is_there = walk_next(&cursor, &field, &deadline);
     object_cursor_close(&cursor);
-    return is_due;
+    return is_there ? deadline : 0;
+}
+
+bool object_is_all_due(struct object *o)
+{
+    return deadline_is_due(o->keyspace, all_due_at(o));
 }
 
 uint32_t object_delete_due(struct object *o, uint32_t limit)
@@ -249,4 +255,30 @@ uint32_t object_delete_due(struct object *o, uint32_t limit)
     }
     object_cursor_close(&cursor);
     return deleted;
+}
+
+static bool is_due_by(uint64_t deadline, uint64_t now_ms)
+{
+    return deadline != 0 && deadline <= now_ms;
+}
+
+struct due_told object_tell_due(struct object *o, struct expire_look look,
+                                const struct missing_rows *missing)
+{
+    struct due_told n = {0};
+    if (is_due_by(o->deadline, look.now_ms) || is_due_by(all_due_at(o), look.now_ms))
+        return n;
+    struct object_cursor cursor;
+    struct bytes field;
+    uint64_t deadline;
+    walk(o, &cursor);
+    while (n.seen < look.limit && n.told < look.missing_max &&
+           walk_next(&cursor, &field, &deadline) && deadline <= look.now_ms) {
+        const bool lacks_value = rows_tell_missing(o, SPACE_FIELD, field, missing);
+        const bool lacks_deadline = rows_tell_missing(o, SPACE_DEADLINE, field, missing);
+        n.seen++;
+        n.told += lacks_value || lacks_deadline;
+    }
+    object_cursor_close(&cursor);
+    return n;
 }

@@ -81,11 +81,19 @@ void keyspace_ask_old_score(struct keyspace *k, struct bytes member, uint32_t as
 }
 
 /* Who is told may bring it at once. */
-static void tell_if_lacking(const struct keyspace *k, struct bytes key,
+static bool tell_if_lacking(const struct keyspace *k, struct bytes key,
                             const struct missing_rows *missing)
 {
-    if (cache_lacks(k->cache, key))
+    const bool lacks = cache_lacks(k->cache, key);
+    if (lacks)
         missing->tell(missing->context, key);
+    return lacks;
+}
+
+bool rows_tell_missing(struct object *o, uint8_t space, struct bytes subkey,
+                       const struct missing_rows *missing)
+{
+    return tell_if_lacking(o->keyspace, rows_key(o, space, subkey), missing);
 }
 
 static bool peek_in_rows(const struct keyspace *k, struct bytes key, struct meta *meta)

@@ -4,6 +4,7 @@
 #ifndef KEYSPACE_OBJECT_ROWS_H
 #define KEYSPACE_OBJECT_ROWS_H
 
+#include "keyspace/expire.h"
 #include "keyspace/keyspace_state.h"
 #include "keyspace/object.h"
 
@@ -63,6 +64,12 @@ bool object_has_many_deadlines(const struct object *o);
 bool object_is_all_due(struct object *o);
 /* Deletes up to limit fields that are due; returns how many. o is to be saved. */
 uint32_t object_delete_due(struct object *o, uint32_t limit);
+/* Of a timed hash in rows: tells the rows of the fields that expiry would delete one by one. */
+struct due_told {
+    uint32_t seen, told; /* fields; those of which a row is lacking */
+};
+struct due_told object_tell_due(struct object *o, struct expire_look look,
+                                const struct missing_rows *missing);
 /* Before the meta row is written: makes object_earliest() true again. */
 void object_find_earliest(struct object *o);
 
@@ -109,6 +116,9 @@ bool packed_cursor_next(struct object_cursor *cursor, struct bytes *subkey, stru
 
 /* By the key of the row; minds a probe. */
 bool item_get(struct keyspace *k, struct bytes key, struct bytes *value);
+/* true: memory lacks the row, and it is told. */
+bool rows_tell_missing(struct object *o, uint8_t space, struct bytes subkey,
+                       const struct missing_rows *missing);
 bool rows_get(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
 bool item_glance(struct keyspace *k, struct bytes key, struct bytes *value); /* cache_glance() */
 /* Borrowed until the next call on any object. */

@@ -10,7 +10,7 @@
 #include "keyspace/expire.h"
 #include "raft/types.h"
 
-#define EXPIRE_LIMIT 1024     /* keys of one request, */
+#define EXPIRE_LIMIT 1024     /* keys and fields of one request, */
 #define EXPIRE_ROWS 128       /* of which so many from files: all wait for them, some 5 ms */
 #define GAINED_MAX 65536      /* more of both, for what writers have set meanwhile */
 #define LOOK_EVERY_MS ((uint64_t)100) /* a deadline set meanwhile waits so long; readers do not */

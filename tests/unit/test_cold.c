@@ -10,6 +10,7 @@
 #include "base/encode.h"
 #include "base/mailbox.h"
 #include "command/long_read.h"
+#include "keyspace/expire.h"
 #include "keyspace/graveyard.h"
 #include "machine/follow.h"
 #include "node/shard_internal.h"
@@ -636,6 +637,52 @@ static void cold_keys_expire_some_at_a_time_and_are_fetched_first(void **state)
     turns(&w);
     assert_string_equal(sw_reply(&r), ":4\r\n");
     end(&w, &r, 1);
+}
+
+static uint64_t store_reads(struct sw_world *w)
+{
+    struct cache_stats stats;
+    cache_stats(keyspace_cache(shard_keyspace(w->shard)), &stats);
+    return stats.misses;
+}
+
+/* A cold hash of which so many fields are about to be due, and one more never if it stays. */
+static void begin_with_timed_fields(struct sw_world *w, int count, bool stays)
+{
+    char text[64];
+    lead_with_readers(w, 8 << 20, FEATURE_LEVEL_MAX);
+    for (int i = 0; i < count; i++) {
+        sprintf(text, "HSETEX timed PX 60000 FIELDS 1 f%d v", i);
+        sw_write(w, NULL, text);
+    }
+    if (stays)
+        sw_write(w, NULL, "HSET timed stays v");
+    forget_rows(w);
+    write_now(w, "EXISTS timed");
+    w->wall_ms += 61000;
+    w->now_us += 200000;
+}
+
+static void cold_fields_expire_some_at_a_time_and_are_fetched_first(void **state)
+{
+    (void)state;
+    enum { FIELDS = 1500 };
+    struct sw_world w;
+    begin_with_timed_fields(&w, FIELDS, true);
+    uint64_t before = store_reads(&w);
+    turns(&w);
+    assert_int_equal(w.fetch_count, 2 * 128); /* value and deadline */
+    assert_int_equal(fetched_rows(&w), 2 * FIELDS);
+    assert_int_equal(store_reads(&w) - before, 2 * FIELDS + 1); /* and the order of deadlines */
+    assert_int_equal(expire_fields_gone(shard_keyspace(w.shard)), FIELDS);
+    sw_clear(&w);
+
+    begin_with_timed_fields(&w, FIELDS, false); /* it goes as one row */
+    before = store_reads(&w);
+    assert_int_equal(fetched_rows(&w), 0);
+    assert_int_equal(store_reads(&w) - before, 0);
+    assert_int_equal(expire_fields_gone(shard_keyspace(w.shard)), FIELDS);
+    sw_clear(&w);
 }
 
 static void the_rows_of_evictions_and_of_a_source_are_fetched(void **state)
@@ -1273,6 +1320,7 @@ int main(void)
         cmocka_unit_test(no_row_leaves_its_line_once_the_workers_have_stopped),
         cmocka_unit_test(all_rows_of_a_backlog_are_fetched_a_few_entries_ahead),
         cmocka_unit_test(cold_keys_expire_some_at_a_time_and_are_fetched_first),
+        cmocka_unit_test(cold_fields_expire_some_at_a_time_and_are_fetched_first),
         cmocka_unit_test(the_rows_of_evictions_and_of_a_source_are_fetched),
         cmocka_unit_test(the_rows_of_a_replay_are_fetched),
         cmocka_unit_test(threads_read_only_while_reads_sleep),
