@@ -160,6 +160,7 @@ struct command {
                                   (rehearsal.h) as a read: no host, memory within its room */
     const char *reads_like;    /* a write that reads such rows: what is rehearsed in its stead, with
                                   $1 to $9 for its arguments, $2+ for all from one on. NULL: none */
+    bool copies_rows;          /* it reads all rows of that read's keys: they are scanned, too */
     bool draws;                /* they depend on its entry's seed: that is done once it is there */
     uint8_t write_walks;       /* a write that no read is like: with so many arguments or more it
                                   is rehearsed itself, if its keys are small. 0: never */

@@ -510,7 +510,7 @@ const struct command generic_commands[] = {
      .tips = "nondeterministic_output request_policy:special response_policy:special"},
     {.name = "copy", .run = copy, .arity = -3, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS), KEY(2, KEY_OW | KEY_UPDATE)},
-     .reads_like = "dump $1", .reads_much = command_always,
+     .reads_like = "dump $1", .copies_rows = true, .reads_much = command_always,
      .acl = ACL_KEYSPACE, .group = "generic", .since = "6.2.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Copies a key and its value."},

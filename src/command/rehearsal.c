@@ -25,7 +25,7 @@ struct rehearsal {
     struct settings settings;
     uint8_t hash_key[SIPHASH_KEY_SIZE];
     uint64_t seed, store_version, now_ms, long_rows;
-    uint64_t long_work; /* by which it has ended early (long_read_work_of()); 0: it has not */
+    uint64_t long_work; /* by which it has ended early (long_read_work_of()); 0: no scan */
     struct buf rows;    /* cache_record() */
     struct slot_keys slot;
     uint32_t tag;
@@ -159,6 +159,11 @@ void rehearsal_scan(const struct rehearsal *r, struct kv *state, bool (*is_wante
         return;
     scan_keys(r, keyspace, is_wanted, context);
     view_stored_close(keyspace);
+}
+
+void rehearsal_want_scan(struct rehearsal *r)
+{
+    r->long_work = r->long_rows;
 }
 
 bool rehearsal_end_long(struct exec *x, uint64_t work)

@@ -40,6 +40,8 @@ bool rehearsal_end_long(struct exec *x, uint64_t work);
  * their blocks. is_wanted is asked before each row. */
 void rehearsal_scan(const struct rehearsal *r, struct kv *state, bool (*is_wanted)(void *context),
                     void *context);
+/* Before the run: rehearsal_scan() reads the keys also if the read is not long. */
+void rehearsal_want_scan(struct rehearsal *r);
 /* For RANDOMKEY: the slot that it will draw, which the files alone do not tell. */
 struct slot_keys rehearsal_slot(const struct rehearsal *r);
 /* Behind the run, to the keyspace that it was made of: the rows that it has looked up, as far as

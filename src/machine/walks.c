@@ -85,6 +85,7 @@ struct walk_finder {
     uint64_t seed;
     uint32_t *entry_reads; /* handed out so far; NULL: the request is in no entry */
     bool is_origins;       /* no other node reads the rows */
+    bool wants_scan;
 };
 
 /* All wait for the rehearsals of an entry. They are in vain for reads that workers take
@@ -105,7 +106,10 @@ static bool hand_out(struct machine *m, const struct command *command, const str
     x.command = command;
     if (may_be_long(m, command, r, f))
         x.long_rows = LONG_READ_ROWS / APPLY_LEAST_PART;
-    return f->walks->take(f->walks->context, rehearsal_new(&x, f->seed, 0));
+    struct rehearsal *rehearsal = rehearsal_new(&x, f->seed, 0);
+    if (f->wants_scan)
+        rehearsal_want_scan(rehearsal);
+    return f->walks->take(f->walks->context, rehearsal);
 }
 
 /* As a read or before the log; not in an entry, behind which all would wait for both runs. */
@@ -177,6 +181,7 @@ static bool of_write(struct machine *m, const struct command *write, struct requ
         return true;
     struct walk_finder like = *f;
     like.is_origins = strcmp(command->name, "get") == 0; /* long_read_takes_value() */
+    like.wants_scan = write->copies_rows;
     return hand_out(m, command, &r, &like);
 }
 
@@ -228,7 +233,7 @@ void machine_tell_entry_walks(struct machine *m, struct bytes payload,
     uint32_t reads = 0;
     for (uint32_t i = 0; i < head.count && request_decode(&reader, &m->arena, &r); i++) {
         const struct walk_finder f = {walks, request_seed(&head, i + 1), &reads,
-                                      (r.flags & REQUEST_READ) != 0};
+                                      .is_origins = (r.flags & REQUEST_READ) != 0};
         if ((is_origin || !f.is_origins) && !of_request(m, &r, &f))
             break;
     }

@@ -380,6 +380,24 @@ def a_reader_scans_the_large_sources_of_a_write() -> None:
             is_fetched_from_disk(node, words, functools.partial(write, words))
 
 
+def a_reader_brings_all_rows_that_a_copy_reads() -> None:
+    """DUMP needs only the scores of a sorted set, and not the order of a hash's deadlines."""
+    count = 1000
+    names = [value(i, 200) for i in range(count)]
+
+    def fill_sources(client: Client) -> None:
+        client.call("ZADD", "zset", *(word for pair in enumerate(names) for word in pair))
+        client.call("HSETEX", "timed", "EX", 100000, "FIELDS", count, *(word for name in names for word in (name, 1)))
+        fill(client)
+
+    with slow_node(fill_sources, cache_size="64mb") as node:
+        client = Client(node.address)
+        client.call("EXISTS", *("key:%d" % i for i in range(ASKED)))
+        for key, size in (("zset", "ZCARD"), ("timed", "HLEN")):
+            is_fetched(node, key, functools.partial(client.call, "COPY", key, key + ":copy"))
+            assert client.call(size, key + ":copy") == count
+
+
 def members_that_are_popped_are_not_looked_up() -> None:
     """Their rows lie by hash, a block each; those of their scores lie together."""
     with slow_node(fill_large) as node:
@@ -507,4 +525,4 @@ TESTS = [the_readers_fetch_the_keys_that_a_replica_lacks,
          members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on,
          a_worker_reads_the_rows_of_what_was_deleted, a_reader_goes_ahead_of_who_consumes_a_large_queue,
          the_readers_fetch_the_keys_that_may_be_evicted, values_just_below_a_long_read_are_rehearsed_whole,
-         a_reader_scans_the_large_sources_of_a_write]
+         a_reader_scans_the_large_sources_of_a_write, a_reader_brings_all_rows_that_a_copy_reads]
