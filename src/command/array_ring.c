@@ -209,6 +209,7 @@ const struct command array_ring_commands[] = {
     {.name = "arring", .run = arring, .arity = -4, .level = ARRAY_LEVEL,
      .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
+     .write_walks = 1,
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(M)",
      .makes_much = 1,
      .summary = "Inserts elements into a ring of a size, over the oldest ones."},

@@ -10,6 +10,7 @@
 #include "command/glob.h"
 #include "command/long_read.h"
 #include "command/regex.h"
+#include "command/rehearsal.h"
 #include "command/room.h"
 #include "command/table.h"
 
@@ -169,7 +170,7 @@ static void search(struct exec *x, struct object *array, const struct grep *g)
     const size_t begun = reply_array_begin(x);
     array_walk_begin(&w, array, g->range, g->direction);
     while (found < g->limit && !room_is_over(x) && !long_read_takes_rest(x, array, walked++) &&
-           array_walk_next(&w, &index, &value)) {
+           rehearsal_goes_on(x) && array_walk_next(&w, &index, &value)) {
         if (!fits(x, g, value, &folded))
             continue;
         found++;
@@ -300,6 +301,7 @@ static void arop(struct exec *x)
 
 const struct command array_search_commands[] = {
     {.name = "argrep", .run = argrep, .arity = -6, .level = ARRAY_LEVEL, .flags = CMD_READ,
+     .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N*M)",
      .summary = "Where the elements are that a text, pattern or regular expression fits."},

@@ -163,7 +163,8 @@ struct command {
     bool copies_rows;          /* it reads all rows of that read's keys: they are scanned, too */
     bool draws;                /* they depend on its entry's seed: that is done once it is there */
     uint8_t write_walks;       /* a write that no read is like: with so many arguments or more it
-                                  is rehearsed itself, if its keys are small. 0: never */
+                                  is rehearsed itself, if its keys are small; reads_like is then
+                                  for other keys. 0: never */
     command_condition *reads_much; /* its rows may be many, or all over the disk: it is rehearsed
                                   before the log. With reads_like only then; with write_walks on
                                   keys of any size, so it asks rehearsal_goes_on(). NULL: never */

@@ -305,7 +305,7 @@ const struct command list_range_commands[] = {
      .summary = "Takes out elements of a value."},
     {.name = "ltrim", .run = ltrim, .arity = 4, .flags = CMD_WRITE,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .reads_like = "lindex $1 $3",
+     .reads_like = "lindex $1 $3", .write_walks = 1,
      .acl = ACL_LIST, .group = "list", .since = "1.0.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Keeps only a range of elements."},

@@ -31,7 +31,8 @@ uint32_t rehearsal_tag(const struct rehearsal *r);
  * (long_read.h), or makes as much as one; one that goes from key to key also by is_wanted. */
 void rehearsal_run(struct rehearsal *r, struct kv *state, bool (*is_wanted)(void *context),
                    void *context);
-/* Before each such key, or row of a write that reads much; true where x is no rehearsal. */
+/* Before each such key, row of a write that reads much, or row whose work has no small bound; true
+ * where x is no rehearsal. */
 bool rehearsal_goes_on(const struct exec *x);
 /* For long_read.c: the read is a long one, of so much work. Returns x->is_taken, which it sets. */
 bool rehearsal_end_long(struct exec *x, uint64_t work);

@@ -235,6 +235,7 @@ static const struct command xgroup_subcommands[] = {
      .summary = "Deletes a consumer of a group."},
     {.name = "destroy", .run = xgroup_destroy, .arity = 4, .flags = CMD_WRITE,
      .keys = {KEY(2, KEY_RW | KEY_DELETE)},
+     .write_walks = 1,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(N)",
      .summary = "Deletes a group."},
     {.name = "help", .run = xgroup_help, .arity = 2, .flags = CMD_PURE | CMD_LOADING | CMD_STALE,

@@ -134,6 +134,7 @@ const struct command stream_idmp_commands[] = {
      .flags = CMD_WRITE | CMD_FAST,
      .level = STREAM_LEVEL_PRODUCERS,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
+     .write_walks = 1,
      .acl = ACL_STREAM,
      .group = "stream",
      .since = "8.6.0",

@@ -167,9 +167,11 @@ static bool is_rehearsed(const struct command *write, const struct request *r, b
 static bool of_write(struct machine *m, const struct command *write, struct request r,
                      struct key_list *keys, const struct walk_finder *f)
 {
-    const bool is_before_log = f->walks->is_before_log, is_like_read = write->reads_like != NULL;
+    const bool is_before_log = f->walks->is_before_log;
     if (!is_rehearsed(write, &r, is_before_log))
         return true;
+    const bool is_like_read = write->reads_like != NULL &&
+                              !(ahead_write_walks(write, &r) && is_cold_write(m, &r, keys, false));
     const bool is_any_size = is_before_log && reads_much(write, r.args, r.arg_count);
     if (is_like_read)
         r = read_like(m, &r, write->reads_like);

@@ -237,6 +237,7 @@ def walks_of_writes_are_rehearsed_by_the_readers() -> None:
         "ZADD": ("z", lambda key: ["ZADD", key, 5, value(500, 80)], 0),
         "ZPOPMAX": ("z", lambda key: ["ZPOPMAX", key], [value(count - 1, 80), b"%d" % (count - 1)]),
         "LREM": ("l", lambda key: ["LREM", key, 1, value(200, 80)], 1),
+        "LTRIM": ("l", lambda key: ["LTRIM", key, 0, count // 2], b"OK"),
         "XADD": ("x", lambda key: ["XADD", key, "MAXLEN", count - 50, count + 1, "f", "v"], b"%d-0" % (count + 1)),
         "XREADGROUP": ("x", lambda key: ["XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "COUNT", 1, "STREAMS", key, ">"], None),
         "SPOP": ("s", lambda key: ["SPOP", key], None),

@@ -150,6 +150,7 @@ static const char *const walks[] = {
     "arlastitems a 3",
     "arop a 0 99 USED",
     "arscan a 0 99",
+    "argrep a - + RE ^v5",
     "scan 0",
     "clusterscan 0",
     "randomkey",
@@ -235,6 +236,10 @@ static const char *const writes[] = {
     "xautoclaim x g other 0 0",
     "xreadgroup GROUP g c COUNT 5 STREAMS x >",
     "ardelrange a 5 50",
+    "arring a 300 v",
+    "ltrim l 0 399",
+    "xcfgset x IDMP-MAXSIZE 7",
+    "xgroup destroy x g",
 };
 
 static void begin_with_group(struct sw_world *w)
@@ -285,6 +290,16 @@ static void each_write_that_walks_is_rehearsed_and_changes_nothing_by_that(void 
     }
 }
 
+static void a_trim_of_a_list_that_has_changed_is_rehearsed_by_its_new_end(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    write_now(&w, "LPUSH l new");
+    assert_int_equal(jobs_of(&w, "ltrim l 0 399", "+OK\r\n"), 1);
+    sw_clear(&w);
+}
+
 /* Between the choice and the run the key may become any other, in the store too. */
 static bool counts_down(void *rows)
 {
@@ -298,7 +313,7 @@ static uint64_t rehearse_write_alone(struct sw_world *w, const struct request *r
     keyspace_read_begin(k, keyspace_now(k) + 1000);
     const struct exec x = {.keyspace = k,
                            .settings = machine_settings(shard_machine(w->shard)),
-                           .command = command_by_name(r->args[0]),
+                           .command = command_find(r->args, r->arg_count, NULL),
                            .args = r->args,
                            .arg_count = r->arg_count,
                            .level = FEATURE_LEVEL_MAX};
@@ -623,6 +638,7 @@ int main(void)
         cmocka_unit_test(a_walk_waits_alone_and_answers_by_the_state_of_now),
         cmocka_unit_test(each_command_that_walks_is_rehearsed),
         cmocka_unit_test(each_write_that_walks_is_rehearsed_and_changes_nothing_by_that),
+        cmocka_unit_test(a_trim_of_a_list_that_has_changed_is_rehearsed_by_its_new_end),
         cmocka_unit_test(a_write_that_revisits_ends_when_it_is_wanted_no_more),
         cmocka_unit_test(a_rehearsed_write_bears_a_key_of_any_type_or_a_due_one),
         cmocka_unit_test(a_scan_reads_the_keys_of_a_long_read_unless_they_are_much_larger),
