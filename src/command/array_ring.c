@@ -143,6 +143,18 @@ static void arring(struct exec *x)
     object_close(&array);
 }
 
+/* The elements that it overwrites are the oldest ones. */
+static void probe_ring(struct exec *x, struct object *array)
+{
+    struct bytes value;
+    int64_t size;
+    if (array->type != TYPE_ARRAY || !bytes_to_int64(x->args[2], &size) || size <= 0)
+        return;
+    const uint64_t first = array_next(array) % (uint64_t)size;
+    for (uint32_t i = 3; i < x->arg_count; i++)
+        array_get(array, (first + i - 3) % (uint64_t)size, &value);
+}
+
 /* --- what came last --------------------------------------------------------------------------- */
 
 /* The count indexes back from the newest one; behind index 0 they go on from the end. */
@@ -209,6 +221,7 @@ const struct command array_ring_commands[] = {
     {.name = "arring", .run = arring, .arity = -4, .level = ARRAY_LEVEL,
      .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)},
+     .probe = probe_ring,
      .write_walks = 1,
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(M)",
      .makes_much = 1,

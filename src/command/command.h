@@ -135,6 +135,7 @@ typedef void command_probe(struct exec *x, struct object *o);
  * it may take an option for one. */
 struct element_spec {
     uint8_t first, step, behind;
+    bool after_fields; /* every step-th from behind FIELDS and its count on: options may follow */
     bool of_deadlines; /* a read needs those of fields, too; as writes do */
 };
 

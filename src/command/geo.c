@@ -115,6 +115,17 @@ static void geoadd(struct exec *x)
     zset_add(x, &z);
 }
 
+static void probe_add(struct exec *x, struct object *o)
+{
+    uint32_t probed = 0;
+    for (uint32_t n = x->arg_count - 1; o->type == TYPE_ZSET && n >= 4; n -= 3) {
+        struct geo_point p;
+        if (probed++ == ZSET_PROBED_MAX || !arg_point(x, n - 2, &p) ||
+            !zset_probe_move(o, x->args[n], geo_score(p)))
+            return;
+    }
+}
+
 /* GEODIST key member member [unit] */
 static void geodist(struct exec *x)
 {
@@ -553,6 +564,7 @@ static void geosearchstore(struct exec *x)
 const struct command geo_commands[] = {
     {.name = "geoadd", .run = geoadd, .arity = -5, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_UPDATE)}, .elements = {.first = 4, .step = 3},
+     .probe = probe_add,
      .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(log(N))",
      .summary = "Adds places to a geo index."},
     {.name = "geodist", .run = geodist, .arity = -4, .flags = CMD_READ,

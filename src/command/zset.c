@@ -110,8 +110,6 @@ void zset_reply_pair(struct exec *x, struct bytes member, double score, bool nes
 
 /* --- probes: the fences where a member is, and where it goes ---------------------------------- */
 
-#define PROBED_MAX 16 /* members of one command: most of many would tell of the same fences */
-
 static bool probe_place(struct object *zset, struct bytes member, double score)
 {
     uint8_t order[sizeof(uint64_t)];
@@ -128,14 +126,18 @@ static double known_score(struct object *zset, struct bytes member)
     return object_peek(zset, SPACE_MEMBER, member, &value) ? zset_stored_score(value) : NAN;
 }
 
+bool zset_probe_move(struct object *zset, struct bytes member, double score)
+{
+    return probe_place(zset, member, score) && probe_place(zset, member, known_score(zset, member));
+}
+
 static void probe_add(struct exec *x, struct object *o)
 {
     uint32_t probed = 0;
     for (uint32_t n = x->arg_count - 1; o->type == TYPE_ZSET && n >= 3; n -= 2) {
         double score;
-        if (probed++ == PROBED_MAX || !bytes_to_double(x->args[n - 1], &score) ||
-            !probe_place(o, x->args[n], score) ||
-            !probe_place(o, x->args[n], known_score(o, x->args[n])))
+        if (probed++ == ZSET_PROBED_MAX || !bytes_to_double(x->args[n - 1], &score) ||
+            !zset_probe_move(o, x->args[n], score))
             return;
     }
 }
@@ -152,7 +154,7 @@ static void probe_increment(struct exec *x, struct object *o)
 
 static void probe_remove(struct exec *x, struct object *o)
 {
-    for (uint32_t n = 2; o->type == TYPE_ZSET && n < MIN(x->arg_count, 2 + PROBED_MAX); n++)
+    for (uint32_t n = 2; o->type == TYPE_ZSET && n < MIN(x->arg_count, 2 + ZSET_PROBED_MAX); n++)
         if (!probe_place(o, x->args[n], known_score(o, x->args[n])))
             return;
 }

@@ -41,6 +41,10 @@ void zset_add(struct exec *x, struct zset_add *z);
 /* A member with its score; nested: as an array of two. */
 void zset_reply_pair(struct exec *x, struct bytes member, double score, bool nested);
 
+/* Within a probe: the fences where member is, and where it goes. false: one is lacking. */
+bool zset_probe_move(struct object *zset, struct bytes member, double score);
+#define ZSET_PROBED_MAX 16 /* members of one command: most of many would tell of the same fences */
+
 /* --- ranges (zset_range.c) -------------------------------------------------------------------- */
 
 struct zset_bound {

@@ -30,11 +30,22 @@ struct asked {
 };
 static_assert(AHEAD_REQUESTS <= 32, "a bit for each");
 
+static struct element_names after_fields(struct element_spec spec, const struct request *r)
+{
+    for (uint32_t n = spec.first; n < r->arg_count; n++)
+        if (bytes_equal_nocase_string(r->args[n - 2], "fields"))
+            return (struct element_names){&r->args[n], .count = (r->arg_count - n) / spec.step,
+                                          .step = spec.step};
+    return (struct element_names){0};
+}
+
 struct element_names ahead_elements(const struct command *command, const struct request *r)
 {
     const struct element_spec spec = command->elements;
     if (spec.first == 0 || r->arg_count <= (uint32_t)spec.first + spec.behind)
         return (struct element_names){0};
+    if (spec.after_fields)
+        return after_fields(spec, r);
     if (spec.step == 0)
         return (struct element_names){&r->args[spec.first], .count = 1, .step = 1};
     const uint32_t last = r->arg_count - 1 - spec.behind, more = (last - spec.first) / spec.step;

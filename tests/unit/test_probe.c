@@ -93,6 +93,7 @@ static const struct example probed[] = {
     {"arset a 599 x y z", ":1", 2, 0},
     {"armset a 5 7 300 8", ":0", 2, 0},
     {"ardel a 5 300", ":2", 2, 1},
+    {"arring a 601 x y z", ":2", 3, 0},
     {"getbit t 800001", ":1", 1, 0},
     {"setbit t 800001 0", ":1", 1, 0},
     {"bitfield t INCRBY u8 #100000 1 SET u16 32760 1", "*2\r\n:102", 3, 0},
@@ -123,8 +124,11 @@ static const struct example probed[] = {
     {"zadd z NX 5 new 7 newer", ":2", 2 + 2, 0},
     {"zincrby z 500 m1", "$3\r\n501", 1 + 2, 0},
     {"zrem z m5 m500", ":2", 2 + 2, 0},
+    {"geoadd z CH 13 38 m500", ":1", 1 + 2, 0},
     {"httl h FIELDS 2 f1 f2", "*2\r\n:99", 4, 0},
     {"hset h f1 w f2 w", ":0", 4, 0},
+    {"hsetex h KEEPTTL FIELDS 2 f1 w f2 w", ":1", 4, 0},
+    {"hsetex h FIELDS 2 f1 w f2 w KEEPTTL", ":1", 4, 0},
     {"hmget h f1 f2", "*2", 2, 0},
 };
 
