@@ -23,13 +23,29 @@ static int64_t index_or(lua_State *L, int argument, int64_t otherwise)
     return lua_isnumber(L, argument) ? (int32_t)lua_arg_integer(L, argument) : otherwise;
 }
 
+/* How many of the indexes from first to last have values, up to the first that has none. */
+static int64_t values_in_a_row(lua_State *L, int64_t first, int64_t last)
+{
+    int64_t index = first;
+    for (; index <= last; index++) {
+        lua_rawgeti(L, 1, (int)index);
+        const bool is_there = !lua_isnil(L, -1);
+        lua_pop(L, 1);
+        if (!is_there)
+            break;
+    }
+    return index - first;
+}
+
+/* A range may lie outside of the table's length, as indexes below 1 do. */
 static int table_concat(lua_State *L)
 {
     const struct script_engine *e = engine_of(L);
     int64_t count = (int64_t)elements_of(L);
     if (e->prices_parts) {
-        const int64_t range = index_or(L, 4, count) - index_or(L, 3, 1) + 1;
-        count = MAX(0, MIN(count, range));
+        const int64_t first = index_or(L, 3, 1), last = index_or(L, 4, count);
+        const int64_t range = MAX(0, last - first + 1);
+        count = range <= count ? range : values_in_a_row(L, first, last);
     }
     lua_charge(L, (uint64_t)(e->prices_numbers ? 4 * count : count / 4));
     return lua_call_stock(L);

@@ -347,6 +347,27 @@ static void what_moves_joins_or_searches_all_pays_for_all(void **state)
     assert_has(eval(*state, "table.insert(redis, 1)"), "readonly");
 }
 
+static void a_range_outside_of_a_table_is_paid_for_from_level_24_on(void **state)
+{
+    static const char *const scripts[] = {
+        "local t = {} for i = 1, 5000 do t[-i] = '' end "
+        "for i = 1, 100 do table.concat(t, '', -5000, -1) end return 1",
+        "local t = {} for i = 1, 5000 do t[1e6 + i] = '' end "
+        "for i = 1, 100 do table.concat(t, '', 1e6 + 1, 1e6 + 5000) end return 1",
+    };
+    (void)state;
+    for (uint32_t level = 23; level <= 24; level++) {
+        struct world w;
+        world_init(&w, CACHE_BYTES);
+        world_raise_level(&w, level);
+        set_setting(&w, "script-instructions-max 1000000");
+        for (size_t i = 0; i < ARRAY_COUNT(scripts); i++)
+            assert_has(eval(&w, scripts[i]), level == 23 ? ":1\r\n" : "script-instructions-max");
+        assert_has(eval(&w, "return table.concat({[0] = 'a', 'b'}, '', 0)"), "$2\r\nab\r\n");
+        world_clear(&w);
+    }
+}
+
 /* As on a node that stores the scripts which others run. */
 static void sources_that_are_only_checked_leave_no_garbage(void **state)
 {
@@ -448,6 +469,7 @@ int main(void)
         TEST(strings_of_earlier_runs_take_no_memory_from_a_script),
         TEST(inserting_far_below_the_first_index_is_paid_for),
         cmocka_unit_test(linear_scripts_pay_linear_prices_from_level_24_on),
+        cmocka_unit_test(a_range_outside_of_a_table_is_paid_for_from_level_24_on),
         TEST(what_moves_joins_or_searches_all_pays_for_all),
         TEST(sources_that_are_only_checked_leave_no_garbage),
         TEST(large_scripts_do_not_all_stay_compiled),
