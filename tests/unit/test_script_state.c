@@ -335,7 +335,8 @@ static void what_moves_joins_or_searches_all_pays_for_all(void **state)
 {
     static const char *const scripts[] = {
         "local t = {} for i = 1, 5000 do table.insert(t, 1, 1) end",
-        "local t = {} for i = 1, 5000 do t[i] = '' end for i = 1, 500 do table.concat(t, '', 2) end",
+        "local t = {} for i = 1, 5000 do t[i] = '' end "
+        "for i = 1, 500 do table.concat(t, '', 2) end",
         "local s = ('a'):rep(50000) for i = 1, 5000 do s:find(',', 1, true) end",
         "local s = ('a'):rep(50000) .. ',' for i = 1, 5000 do s:find(',', 1, true) end",
     };
