@@ -48,7 +48,10 @@ static enum status make_part(struct new_dir *d, struct error *e)
 
 bool new_dir_place(const char *dir, char place[static DISK_PATH_MAX])
 {
-    return disk_resolve_new(disk_real(), dir, place, NULL) == STATUS_OK;
+    enum status status = disk_resolve(disk_real(), dir, place, NULL);
+    if (status == STATUS_NOT_FOUND)
+        status = disk_resolve_parent(disk_real(), dir, place, NULL);
+    return status == STATUS_OK;
 }
 
 enum status new_dir_begin(struct new_dir *d, const char *dir, const struct log_reset *state,

@@ -26,19 +26,17 @@
  * where we write. */
 static enum status resolve_dir(struct backup_writer *w, const char *path, struct error *e)
 {
-    char dir[DISK_PATH_MAX], parent[DISK_PATH_MAX], resolved[DISK_PATH_MAX];
+    char dir[DISK_PATH_MAX], resolved[DISK_PATH_MAX];
     if (path[0] != '/' || strlen(path) >= DISK_PATH_MAX)
         return fail(e, STATUS_INVALID, "the directory must be an absolute path on this node");
     disk_trim_slashes(strcpy(dir, path));
     const char *slash = strrchr(dir, '/'), *name = slash + 1;
     if (*name == '\0' || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
         return fail(e, STATUS_INVALID, "the directory must end with a name of its own");
-    snprintf(parent, sizeof(parent), "%.*s", slash == dir ? 1 : (int)(slash - dir), dir);
-    enum status status = disk_resolve(w->disk, parent, resolved, e);
+    enum status status = disk_resolve_parent(w->disk, dir, w->dir, e);
     if (status == STATUS_NOT_FOUND)
-        return fail(e, status, "there is no directory %.100s: make it first", parent);
-    if (status == STATUS_OK)
-        status = disk_join(w->dir, strcmp(resolved, "/") == 0 ? "" : resolved, name, e);
+        return fail(e, status, "there is no directory %.*s: make it first",
+                    (int)MIN(slash - dir, 100), dir);
     if (status != STATUS_OK)
         return status;
     status = disk_resolve(w->disk, w->dir, resolved, e);

@@ -151,17 +151,14 @@ enum status disk_resolve(struct disk *d, const char *path, char to[static DISK_P
     return d->ops->resolve(d, path, to, e);
 }
 
-enum status disk_resolve_new(struct disk *d, const char *path, char to[static DISK_PATH_MAX],
-                             struct error *e)
+enum status disk_resolve_parent(struct disk *d, const char *path, char to[static DISK_PATH_MAX],
+                                struct error *e)
 {
     char parent[DISK_PATH_MAX] = ".", resolved[DISK_PATH_MAX];
-    enum status status = disk_resolve(d, path, to, e);
-    if (status != STATUS_NOT_FOUND)
-        return status;
     const char *slash = strrchr(path, '/'), *name = slash == NULL ? path : slash + 1;
     if (slash != NULL)
         snprintf(parent, sizeof(parent), "%.*s", slash == path ? 1 : (int)(slash - path), path);
-    status = disk_resolve(d, parent, resolved, e);
+    const enum status status = disk_resolve(d, parent, resolved, e);
     if (status != STATUS_OK)
         return status;
     return disk_join(to, strcmp(resolved, "/") == 0 ? "" : resolved, name, e);

@@ -81,9 +81,9 @@ enum status disk_link(struct disk *d, const char *from, const char *to, struct e
 /* The absolute path of what is at path, without links on the way. NOT_FOUND. */
 enum status disk_resolve(struct disk *d, const char *path, char to[static DISK_PATH_MAX],
                          struct error *e);
-/* The same of a path whose last part need not be there yet. */
-enum status disk_resolve_new(struct disk *d, const char *path, char to[static DISK_PATH_MAX],
-                             struct error *e);
+/* The same, but its last part is kept as it is, and need not be there. */
+enum status disk_resolve_parent(struct disk *d, const char *path, char to[static DISK_PATH_MAX],
+                                struct error *e);
 /* The rest of path behind dir, both resolved; "": it is dir; NULL: it lies elsewhere. */
 const char *disk_path_below(const char *path, const char *dir);
 
