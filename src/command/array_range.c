@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "command/long_read.h"
+#include "command/rehearsal.h"
 #include "command/room.h"
 #include "command/settings.h"
 #include "command/table.h"
@@ -246,6 +247,11 @@ static bool erase_ranges(struct exec *x, struct object *array, const struct rang
     return true;
 }
 
+static bool are_all(const struct ranges *r, struct object *array)
+{
+    return r->all[0].first == 0 && r->all[0].last >= array_length(array) - 1;
+}
+
 /* ARDELRANGE key start end ... -> how many elements there were */
 static void ardelrange(struct exec *x)
 {
@@ -259,7 +265,7 @@ static void ardelrange(struct exec *x)
         return;
     uint64_t erased = object_count(&array);
     bool is_done = true;
-    if (erased > 0 && r.all[0].first == 0 && r.all[0].last >= array_length(&array) - 1) {
+    if (erased > 0 && are_all(&r, &array)) {
         delete_emptied(x, &array, EVENT_ARRAY, "ardelrange");
     } else if (erased > 0) {
         is_done = erase_ranges(x, &array, &r, &erased);
@@ -271,11 +277,45 @@ static void ardelrange(struct exec *x)
         reply_int64(x, (int64_t)erased);
 }
 
+/* False: the command fails, or deletes the key as a whole. */
+static bool parse_erasure(struct exec *x, struct object *o, struct ranges *r)
+{
+    return o->type == TYPE_ARRAY && x->arg_count % 2 == 0 && parse_ranges(x, r) &&
+           !are_all(r, o);
+}
+
+static bool erasure_goes_far(struct exec *x, struct object *o)
+{
+    struct ranges r;
+    uint64_t indexes = 0;
+    if (!parse_erasure(x, o, &r))
+        return false;
+    for (uint32_t i = 0; i < r.count; i++)
+        indexes += r.all[i].last - r.all[i].first + 1;
+    return far_walk_is_long(o, MIN(indexes, object_count(o)));
+}
+
+static void erasure_walk(struct exec *x, struct object *o)
+{
+    struct ranges r;
+    struct ranges_walk w;
+    struct bytes value;
+    uint64_t index;
+    if (!parse_erasure(x, o, &r))
+        return;
+    within_begin(&w, o, &r);
+    while (rehearsal_goes_on(x) && within_next(&w, &index, &value))
+        continue;
+    within_end(&w);
+}
+
+static const struct far_walk far_erasure = {erasure_goes_far, erasure_walk};
+
 const struct command array_range_commands[] = {
     {.name = "ardelrange", .run = ardelrange, .arity = -4, .level = ARRAY_LEVEL,
      .flags = CMD_WRITE,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_erasure,
      .acl = ACL_ARRAY, .group = "array", .since = "8.8.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Deletes the elements within ranges of indexes."},

@@ -129,6 +129,7 @@ typedef void command_run(struct exec *x);
  * that readers fetch them (object_probe_begin). Only the number of arguments has been checked.
  * Replies go nowhere. */
 typedef void command_probe(struct exec *x, struct object *o);
+struct far_walk; /* rehearsal.h */
 
 /* Which arguments name fields or members: every step-th from the end, where the last has so many
  * behind it, and none before first. Step 0: the one at first. A hint, for reading their rows early:
@@ -170,6 +171,7 @@ struct command {
                                   before the log. With reads_like only then; with write_walks on
                                   keys of any size, so it asks rehearsal_goes_on(). NULL: never */
     bool is_mostly_small;      /* with reads_much: most of its keys prove to have few such rows */
+    const struct far_walk *far_walk; /* with write_walks: for large or changed keys; or NULL */
     bool has_patterns;         /* an argument with a '*' makes it read keys that it does not name */
     bool blocks_by_option;     /* CMD_BLOCKING, but it never waits without BLOCK */
     const char *group;         /* "string", "generic", "connection" ... */

@@ -29,6 +29,8 @@ void list_push(struct exec *x, struct object *list, enum list_end end, struct by
 struct bytes list_peek(struct object *list, enum list_end end);
 /* The same for a command_probe. */
 void list_probe(struct object *o, enum list_end end);
+/* Within a probe: the elements near an end that memory has hold value so many times. */
+bool list_has_near(struct object *list, enum list_end end, struct bytes value, uint64_t times);
 /* Takes the element at an end away. */
 void list_drop(const struct exec *x, struct object *list, enum list_end end);
 /* The same as the n-th of count, from 0: the rows of all come from the store by one walk. */

@@ -14,6 +14,7 @@
 #define WINDOW 32   /* elements on each side that make room for one more, */
 #define GAP_MIN 128 /* if they get so far apart; else four times as many, twice as far */
 #define WALKED_MAX 64 /* elements from an end that are counted one by one */
+#define NEAR_POINTS 256 /* of the grid: looking them up costs about as much as a request */
 #define SPARSE_MAX 64 /* times as many grid points as elements; then all get new positions, */
 #define SPARSE_MIN 4096 /* if there are as many points */
 #define ROW_PRICE_MAX 64 /* of a request's room, for a row beside its value */
@@ -236,6 +237,24 @@ void list_probe(struct object *o, enum list_end end)
     struct bytes value;
     if (o->type == TYPE_LIST)
         object_get(o, SPACE_ELEMENT, subkey_of_end(o, end), &value);
+}
+
+bool list_has_near(struct object *list, enum list_end end, struct bytes value, uint64_t times)
+{
+    const struct ends e = ends_of(list);
+    struct ends at = {e.last, e.first, e.regular}; /* these grow toward each other */
+    const uint64_t *position = end == LIST_LEFT ? &at.last : &at.first;
+    for (int i = 0; i < NEAR_POINTS && times > 0; i++) {
+        uint8_t key[sizeof(*position)];
+        const struct bytes subkey = bytes_of(key, sizeof(key));
+        struct bytes element;
+        put_be64(key, *position);
+        if (object_lacks(list, SPACE_ELEMENT, subkey))
+            return false;
+        times -= object_peek(list, SPACE_ELEMENT, subkey, &element) && bytes_equal(element, value);
+        extend(&at, end == LIST_LEFT ? LIST_RIGHT : LIST_LEFT);
+    }
+    return times == 0;
 }
 
 /* The first position from one on, in a direction. */

@@ -5,6 +5,7 @@
 #include "command/list.h"
 #include "command/long_read.h"
 #include "command/patch.h"
+#include "command/rehearsal.h"
 #include "command/room.h"
 #include "command/settings.h"
 #include "command/table.h"
@@ -56,12 +57,18 @@ static void keep_by_copy(struct exec *x, struct object *list, uint64_t from, uin
         list_push(x, list, LIST_RIGHT, values[i]);
 }
 
+static bool is_copy_cheaper(const struct object *list, uint64_t kept)
+{
+    const uint64_t removed = object_count(list) - kept;
+    return removed > kept * (object_takes_span(list, removed) ? COPY_COST : 1);
+}
+
 /* Takes what is on both sides of the kept elements away, or, where that costs more, leaves
  * the old ones to the graveyard and writes the kept ones anew. */
 static void trim(struct exec *x, struct object *list, uint64_t from, uint64_t kept)
 {
     const uint64_t removed = object_count(list) - kept;
-    if (removed > kept * (object_takes_span(list, removed) ? COPY_COST : 1)) {
+    if (is_copy_cheaper(list, kept)) {
         keep_by_copy(x, list, from, kept);
         return;
     }
@@ -92,6 +99,46 @@ static void ltrim(struct exec *x)
     object_close(&list);
     if (done)
         reply_ok(x);
+}
+
+/* How many elements LTRIM keeps, from which index on; 0 also where it fails. */
+static uint64_t kept_by_ltrim(struct exec *x, const struct object *o, uint64_t *from)
+{
+    int64_t first, last;
+    if (o->type != TYPE_LIST || !arg_int64(x, 2, &first) || !arg_int64(x, 3, &last))
+        return 0;
+    return elements_range(object_count(o), first, last, from);
+}
+
+static bool ltrim_goes_far(struct exec *x, struct object *o)
+{
+    uint64_t from;
+    const uint64_t kept = kept_by_ltrim(x, o, &from);
+    return kept > 0 && far_walk_is_long(o, MIN(kept, object_count(o) - kept));
+}
+
+static void pass(struct exec *x, struct object *list, uint64_t index, enum direction direction,
+                 uint64_t count)
+{
+    struct object_cursor cursor;
+    struct bytes value;
+    uint64_t position;
+    list_seek(list, &cursor, index, direction);
+    while (count-- > 0 && rehearsal_goes_on(x) && list_next(&cursor, &position, &value))
+        continue;
+    object_cursor_close(&cursor);
+}
+
+static void ltrim_walk(struct exec *x, struct object *o)
+{
+    uint64_t from;
+    const uint64_t kept = kept_by_ltrim(x, o, &from), count = object_count(o);
+    if (kept > 0 && is_copy_cheaper(o, kept)) {
+        pass(x, o, from, FORWARD, kept);
+    } else if (kept > 0) { /* up to the new ends */
+        pass(x, o, 0, FORWARD, from + 1);
+        pass(x, o, count - 1, BACKWARD, count - kept - from + 1);
+    }
 }
 
 /* --- searches --------------------------------------------------------------------------------- */
@@ -140,6 +187,11 @@ static uint64_t erase_equal(struct exec *x, struct object *list, struct bytes wa
     return count;
 }
 
+static uint64_t limit_of(int64_t number)
+{
+    return number == 0 ? UINT64_MAX : number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
+}
+
 /* LREM key count element -> how many there were; count < 0: from the right; 0: all */
 static void lrem(struct exec *x)
 {
@@ -147,8 +199,7 @@ static void lrem(struct exec *x)
     struct object list;
     if (!arg_int64(x, 2, &number) || !open_key(x, 1, TYPE_LIST, &list))
         return;
-    const uint64_t size = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
-    const uint64_t limit = size == 0 ? UINT64_MAX : size;
+    const uint64_t limit = limit_of(number);
     uint64_t count = 0;
     bool may_write = true;
     if (MIN(limit, object_count(&list)) > x->settings->apply_rows_max)
@@ -200,6 +251,39 @@ static void linsert(struct exec *x)
         reply_int64(x, (int64_t)object_count(&list));
     }
     object_close(&list);
+}
+
+/* LINSERT looks for its argument 3 as LREM does with a count of 1. False: the command fails. */
+static bool count_of_search(struct exec *x, const struct object *o, int64_t *number)
+{
+    *number = 1;
+    return o->type == TYPE_LIST && (x->command->run == linsert || arg_int64(x, 2, number));
+}
+
+/* The last flush lacks what was pushed since: a search for that would go through all of it. */
+static bool search_goes_far(struct exec *x, struct object *o)
+{
+    int64_t number;
+    if (!count_of_search(x, o, &number))
+        return false;
+    return number == 0 ||
+           !list_has_near(o, number < 0 ? LIST_RIGHT : LIST_LEFT, x->args[3], limit_of(number));
+}
+
+static void search_walk(struct exec *x, struct object *o)
+{
+    struct object_cursor cursor;
+    struct bytes value;
+    uint64_t position;
+    int64_t number;
+    if (!count_of_search(x, o, &number))
+        return;
+    list_peek(o, number < 0 ? LIST_LEFT : LIST_RIGHT); /* for list_mend() */
+    begin_search(o, &cursor, direction_of(number));
+    for (uint64_t left = limit_of(number);
+         left > 0 && rehearsal_goes_on(x) && list_next(&cursor, &position, &value);)
+        left -= bytes_equal(value, x->args[3]);
+    object_cursor_close(&cursor);
 }
 
 struct search {
@@ -282,10 +366,13 @@ static void lpos(struct exec *x)
     object_close(&list);
 }
 
+static const struct far_walk far_trim = {ltrim_goes_far, ltrim_walk};
+static const struct far_walk far_search = {search_goes_far, search_walk};
+
 const struct command list_range_commands[] = {
     {.name = "linsert", .run = linsert, .arity = 5, .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_INSERT)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_search,
      .acl = ACL_LIST, .group = "list", .since = "2.2.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Inserts an element beside another."},
@@ -299,13 +386,13 @@ const struct command list_range_commands[] = {
      .summary = "Elements by a range of indexes."},
     {.name = "lrem", .run = lrem, .arity = 4, .flags = CMD_WRITE,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_search,
      .acl = ACL_LIST, .group = "list", .since = "1.0.0", .complexity = "O(N+M)",
      .makes_much = 1,
      .summary = "Takes out elements of a value."},
     {.name = "ltrim", .run = ltrim, .arity = 4, .flags = CMD_WRITE,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .reads_like = "lindex $1 $3", .write_walks = 1,
+     .reads_like = "lindex $1 $3", .write_walks = 1, .far_walk = &far_trim,
      .acl = ACL_LIST, .group = "list", .since = "1.0.0", .complexity = "O(N)",
      .makes_much = 1,
      .summary = "Keeps only a range of elements."},

@@ -17,6 +17,7 @@
 /* A byte of a reply is charged twice, and each element besides: all that is not long fits. */
 #define MADE_MAX (3 * LONG_READ_BYTES)
 #define SCANNED_TIMES 8 /* a look-up takes as long as so many steps of a walk */
+#define FAR_WALK_BYTES (FAR_KEY_BYTES / 4)
 
 struct rehearsal {
     bool (*is_wanted)(void *context);
@@ -28,6 +29,7 @@ struct rehearsal {
     uint64_t long_work; /* by which it has ended early (long_read_work_of()); 0: no scan */
     struct buf rows;    /* cache_record() */
     struct slot_keys slot;
+    bool is_far_walk;
     uint32_t tag;
     uint32_t db, level, arg_count;
     struct bytes args[]; /* their bytes follow */
@@ -70,6 +72,20 @@ static bool has_small_keys(struct exec *x)
     return are_small;
 }
 
+bool far_walk_is_long(const struct object *o, uint64_t count)
+{
+    return count * (o->size_bytes / MAX(object_count(o), 1)) >= FAR_WALK_BYTES;
+}
+
+static void walk_far(struct exec *x)
+{
+    struct object o;
+    keyspace_delete_spans(x->keyspace, true); /* it decides which way a write takes */
+    if (object_open(x->keyspace, x->db, x->args[1], &o))
+        x->command->far_walk->run(x, &o);
+    object_close(&o);
+}
+
 static void tell_nobody(void *context, const struct exec *x, const struct key_change *change)
 {
     (void)context;
@@ -101,7 +117,9 @@ static void run_on(struct rehearsal *r, struct keyspace *keyspace)
         .long_rows = r->long_rows,
         .rehearsal = r,
     };
-    if (r->command->walks) {
+    if (r->is_far_walk) {
+        walk_far(&x);
+    } else if (r->command->walks) {
         r->command->run(&x);
         if (!x.is_taken && room_is_over(&x))
             r->long_work = long_read_work_of(0, x.made);
@@ -164,6 +182,18 @@ void rehearsal_scan(const struct rehearsal *r, struct kv *state, bool (*is_wante
 void rehearsal_want_scan(struct rehearsal *r)
 {
     r->long_work = r->long_rows;
+}
+
+void rehearsal_want_far_walk(struct rehearsal *r)
+{
+    CHECK(r->command->far_walk != NULL);
+    r->is_far_walk = true;
+}
+
+bool rehearsal_far_key(const struct rehearsal *r, struct bytes *name)
+{
+    *name = r->is_far_walk ? r->args[1] : BYTES_NONE;
+    return r->is_far_walk;
 }
 
 bool rehearsal_end_long(struct exec *x, uint64_t work)

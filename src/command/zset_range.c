@@ -9,12 +9,14 @@
 #include "command/elements.h"
 #include "command/long_read.h"
 #include "command/patch.h"
+#include "command/rehearsal.h"
 #include "command/room.h"
 #include "command/table.h"
 #include "command/zset.h"
 #include "keyspace/object_run.h"
 #include "keyspace/object_span.h"
 
+#define FENCE_STEP 2048 /* members: a leaf of the fences counts more, as a rule */
 #define OFFSET_WALKED_MAX 64 /* members; a longer way is gone by rank */
 #define TIES_WALKED_MAX 256  /* members on an open bound; the same */
 #define KNOWN_MAX 1024 /* members of a range: a script that writes mostly removes them next */
@@ -634,6 +636,42 @@ static void zremrangebylex(struct exec *x)
     remove_range(x, ZSET_BY_LEX, "zremrangebylex");
 }
 
+/* False: the command fails. */
+static bool parse_removal(struct exec *x, const struct object *o, struct selection *s)
+{
+    *s = (struct selection){.limit = UINT64_MAX};
+    s->range.by = x->command->run == zremrangebyrank    ? ZSET_BY_RANK
+                  : x->command->run == zremrangebyscore ? ZSET_BY_SCORE
+                                                        : ZSET_BY_LEX;
+    return o->type == TYPE_ZSET && zset_parse_range(x, 2, 3, &s->range);
+}
+
+/* Only ranks can be counted without the store. */
+static bool removal_goes_far(struct exec *x, struct object *o)
+{
+    struct selection s;
+    return parse_removal(x, o, &s) &&
+           (s.range.by != ZSET_BY_RANK || far_walk_is_long(o, count_by_rank(o, &s, 0)));
+}
+
+static void removal_walk(struct exec *x, struct object *o)
+{
+    struct selection s;
+    struct zset_walk w;
+    double score = 0;
+    if (!parse_removal(x, o, &s) || object_is_packed(o))
+        return;
+    if (has_ranks(o, &s.range, &score) && count_by_rank(o, &s, score) == object_count(o))
+        return;
+    zset_walk_begin(&w, o, &s.range, FORWARD);
+    for (uint64_t i = 0; rehearsal_goes_on(x) && zset_walk_next(&w); i++)
+        if (i % FENCE_STEP == 0)
+            object_rank(o, SPACE_SCORE, w.subkey);
+    zset_walk_end(&w);
+}
+
+static const struct far_walk far_removal = {removal_goes_far, removal_walk};
+
 const struct command zset_range_commands[] = {
     {.name = "zcount", .run = zcount, .arity = 4, .flags = CMD_READ | CMD_FAST, .walks = true,
      .keys = {KEY(1, KEY_RO | KEY_ACCESS)},
@@ -665,17 +703,17 @@ const struct command zset_range_commands[] = {
      .summary = "Stores a range of members."},
     {.name = "zremrangebylex", .run = zremrangebylex, .arity = 4, .flags = CMD_WRITE,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_removal,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "2.8.9", .complexity = "O(log(N)+M)",
      .summary = "Takes the members of a range of names out."},
     {.name = "zremrangebyrank", .run = zremrangebyrank, .arity = 4, .flags = CMD_WRITE,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_removal,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "2.0.0", .complexity = "O(log(N)+M)",
      .summary = "Takes the members of a range of ranks out."},
     {.name = "zremrangebyscore", .run = zremrangebyscore, .arity = 4, .flags = CMD_WRITE,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_removal,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "1.2.0", .complexity = "O(log(N)+M)",
      .summary = "Takes the members of a range of scores out."},
     {.name = "zrevrange", .run = zrevrange, .arity = -4, .flags = CMD_READ, .walks = true,

@@ -113,6 +113,8 @@ bool object_probe_begin(struct keyspace *k, uint32_t db, struct bytes name,
 void object_probe_end(struct object *o);
 /* Within a probe: as object_get(), but a row that memory lacks is not told. */
 bool object_peek(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
+/* Within a probe: only the store can tell whether there is such an element. */
+bool object_lacks(struct object *o, uint8_t space, struct bytes subkey);
 
 /* An absent object becomes an empty one of type: no deadline, packed. */
 void object_create(struct object *o, enum type type, enum encoding encoding);

@@ -144,6 +144,12 @@ bool object_peek(struct object *o, uint8_t space, struct bytes subkey, struct by
     return cache_peek(o->keyspace->cache, rows_key(o, space, subkey), value);
 }
 
+bool object_lacks(struct object *o, uint8_t space, struct bytes subkey)
+{
+    CHECK(o->keyspace->probe != NULL);
+    return cache_lacks(o->keyspace->cache, rows_key(o, space, subkey));
+}
+
 static bool lacks_chunks(struct keyspace *k, const struct meta *string)
 {
     const uint64_t chunks = (string->count + CHUNK_SIZE - 1) / CHUNK_SIZE;

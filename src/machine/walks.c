@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/panic.h"
 #include "command/keyspec.h"
+#include "keyspace/object.h"
 #include "machine/script.h"
 
 /* A rehearsal copies the arguments, and reads each key from the store, also one in memory. So of
@@ -35,6 +36,47 @@ bool machine_reads_much(struct machine *m, const struct command *command, const 
         return !script_is_light(m, script_call_of(command, r), BYTES_NONE);
     return has_pattern(command, r) || (reads_much(command, r->args, r->arg_count) &&
                                        !command_reads(command, r->args, r->arg_count));
+}
+
+static void tell_nobody(void *context, struct bytes key)
+{
+    (void)context;
+    (void)key;
+}
+
+/* Of a command with a far walk; false also where memory lacks its key. */
+static bool goes_far(struct machine *m, const struct command *command, const struct request *r)
+{
+    static const struct missing_rows missing = {.tell = tell_nobody};
+    struct object o;
+    struct exec x;
+    if (!object_probe_begin(m->keyspace, r->db, r->args[1], &missing, &o))
+        return false;
+    exec_begin(m, &x, r);
+    x.command = command;
+    x.reply = (struct reply){0};
+    const bool is_far = o.size_bytes >= FAR_KEY_BYTES && command->far_walk->is_likely(&x, &o);
+    object_probe_end(&o);
+    return is_far;
+}
+
+static bool command_walks_far(struct machine *m, const struct request *r)
+{
+    struct key_list keys;
+    const struct command *command = command_find(r->args, r->arg_count, NULL);
+    return command != NULL && command->far_walk != NULL && ahead_keys(m, r, &keys) != NULL &&
+           goes_far(m, command, r);
+}
+
+bool machine_walks_far(struct machine *m, const struct request *r)
+{
+    struct request command = request_without_client(r);
+    bool is_far = r->kind == REQ_COMMAND && command_walks_far(m, &command);
+    for (uint32_t i = 1; r->kind == REQ_EXEC && i < r->arg_count && !is_far; i++)
+        is_far = exec_decode_command(r->args[i], &m->arena, &command) &&
+                 command_walks_far(m, &command);
+    arena_reset(&m->arena);
+    return is_far;
 }
 
 bool machine_reads_keys_alone(const struct command *command, const struct request *r)
@@ -85,7 +127,7 @@ struct walk_finder {
     uint64_t seed;
     uint32_t *entry_reads; /* handed out so far; NULL: the request is in no entry */
     bool is_origins;       /* no other node reads the rows */
-    bool wants_scan;
+    bool wants_scan, wants_far_walk;
 };
 
 /* All wait for the rehearsals of an entry. They are in vain for reads that workers take
@@ -109,6 +151,8 @@ static bool hand_out(struct machine *m, const struct command *command, const str
     struct rehearsal *rehearsal = rehearsal_new(&x, f->seed, 0);
     if (f->wants_scan)
         rehearsal_want_scan(rehearsal);
+    if (f->wants_far_walk)
+        rehearsal_want_far_walk(rehearsal);
     return f->walks->take(f->walks->context, rehearsal);
 }
 
@@ -164,12 +208,23 @@ static bool is_rehearsed(const struct command *write, const struct request *r, b
     return !(is_before_log && write->draws);
 }
 
+static bool is_far_walk(struct machine *m, const struct command *write, const struct request *r,
+                        const struct key_list *keys)
+{
+    return write->far_walk != NULL && !is_cold_write(m, r, keys, false) &&
+           is_cold_write(m, r, keys, true) && goes_far(m, write, r);
+}
+
 static bool of_write(struct machine *m, const struct command *write, struct request r,
                      struct key_list *keys, const struct walk_finder *f)
 {
     const bool is_before_log = f->walks->is_before_log;
     if (!is_rehearsed(write, &r, is_before_log))
         return true;
+    struct walk_finder like = *f;
+    like.wants_far_walk = is_before_log && is_far_walk(m, write, &r, keys);
+    if (like.wants_far_walk)
+        return hand_out(m, write, &r, &like);
     const bool is_like_read = write->reads_like != NULL &&
                               !(ahead_write_walks(write, &r) && is_cold_write(m, &r, keys, false));
     const bool is_any_size = is_before_log && reads_much(write, r.args, r.arg_count);
@@ -181,7 +236,6 @@ static bool of_write(struct machine *m, const struct command *write, struct requ
                                          : is_cold_write(m, &r, keys, is_any_size));
     if (!is_cold || !is_first_rehearsal(m, &r, is_before_log))
         return true;
-    struct walk_finder like = *f;
     like.is_origins = strcmp(command->name, "get") == 0; /* long_read_takes_value() */
     like.wants_scan = write->copies_rows;
     return hand_out(m, command, &r, &like);

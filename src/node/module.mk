@@ -92,6 +92,12 @@ tests_unit_test_prepare_SOURCES = tests/unit/test_prepare.c tests/unit/cold_worl
 tests_unit_test_prepare_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_prepare_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/test_far_walks
+tests_unit_test_far_walks_SOURCES = tests/unit/test_far_walks.c tests/unit/cold_world.h \
+	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
+tests_unit_test_far_walks_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_far_walks_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/test_probe
 tests_unit_test_probe_SOURCES = tests/unit/test_probe.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h

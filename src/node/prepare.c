@@ -228,10 +228,20 @@ static bool may_read_much(struct shard *s, const struct request *r, const struct
     return by->pipelined == 0 || !by->command->is_mostly_small || fetch_count_missing(s, r) == 0;
 }
 
+/* Nor does a pipeline wait for a key only to learn its size. */
+static bool may_walk_far(struct shard *s, const struct request *r, const struct write_source *by)
+{
+    if (r->kind == REQ_EXEC)
+        return machine_walks_far(s->machine, r);
+    return by->command != NULL && by->command->far_walk != NULL &&
+           (machine_walks_far(s->machine, r) ||
+            (by->pipelined == 0 && fetch_count_missing(s, r) > 0));
+}
+
 static bool is_large(struct shard *s, const struct request *r, const struct write_source *by)
 {
     return r->arg_count >= FETCH_MANY_ARGS || may_read_much(s, r, by) ||
-           (r->kind == REQ_EXEC && request_size(r) >= LARGE_EXEC_BYTES);
+           (r->kind == REQ_EXEC && request_size(r) >= LARGE_EXEC_BYTES) || may_walk_far(s, r, by);
 }
 
 static bool has_company(const struct shard *s, uint64_t client)

@@ -2,12 +2,16 @@
  * (command/rehearsal.h), once the rows that they name are there (fetch.c).
  *
  * A rehearsal doubles the work. So while walks do not sleep, at most one request or entry in
- * PROBE_US is rehearsed, to find out when they begin to; and the next behind each that slept. */
+ * PROBE_US is rehearsed, to find out when they begin to; and the next behind each that slept.
+ *
+ * A far walk goes through its key as it was last flushed, which may take much longer than the write
+ * will. After one that did not sleep, those of its key pause, whatever other walks do. */
 
 #include "node/shard_internal.h"
 
 #include <stdlib.h>
 
+#include "base/crc32c.h"
 #include "base/panic.h"
 #include "kv/kv.h"
 #include "kv/state_store.h"
@@ -15,6 +19,7 @@
 #define REHEARSALS_MAX 16384 /* at once; a walk beyond them reads the disk itself */
 #define PROBE_US 10000
 #define PROBE_PAUSE 4      /* times as long as each took in vain: an entry may have hundreds */
+#define FAR_PAUSE 16       /* times as long as a far walk took in vain */
 #define RUN_MIN_US 250     /* as which one counts at least, with its way to a thread and back */
 #define RUN_MAX_US 1000000 /* a flush may wait for its snapshot */
 /* A scan ends after so many without a sleep. One read of the disk may bring a third as many. */
@@ -85,6 +90,15 @@ static void job_free(struct rehearsal_job *j)
     free(j);
 }
 
+/* NULL: it is no far walk. */
+static uint64_t *far_walk_us(struct shard *s, const struct rehearsal *r)
+{
+    struct bytes name;
+    return rehearsal_far_key(r, &name)
+               ? &s->rehearsals.far_walk_us[crc32c(0, name) % FAR_KEY_GROUPS]
+               : NULL;
+}
+
 static void done(struct job *job)
 {
     struct rehearsal_job *j = container_of(job, struct rehearsal_job, job);
@@ -95,6 +109,9 @@ static void done(struct job *job)
     else if (all->probe_us != 0)
         all->probe_us = MIN(all->probe_us + PROBE_PAUSE * MAX(j->took_us, RUN_MIN_US),
                             j->shard->now_us + PROBE_PAUSE * RUN_MAX_US);
+    uint64_t *next_us = far_walk_us(j->shard, j->rehearsal);
+    if (next_us != NULL && j->slept_us == 0)
+        *next_us = j->shard->now_us + FAR_PAUSE * MAX(j->took_us, RUN_MIN_US);
     machine_rehearsed(j->shard->machine, j->rehearsal);
     fetch_arrived(j->shard, j->awaited);
     job_free(j);
@@ -121,6 +138,11 @@ static bool begin(void *context, struct rehearsal *rehearsal)
 {
     const struct walk_search *search = context;
     struct shard *s = search->shard;
+    const uint64_t *next_us = far_walk_us(s, rehearsal);
+    if (next_us != NULL && s->now_us < *next_us) {
+        rehearsal_free(rehearsal);
+        return true;
+    }
     struct rehearsal_job *j = xmalloc(sizeof(*j));
     *j = (struct rehearsal_job){.job = {.work = work, .done = done},
                                 .shard = s,

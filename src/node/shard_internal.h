@@ -72,12 +72,14 @@ struct preparations {
     uint64_t arrived, arrived_us; /* rows that readers have brought so far; when the last came */
 };
 
+#define FAR_KEY_GROUPS 256
 struct rehearsals {
     struct queue busy;
     uint32_t count;
     uint64_t begun;
     struct sleeps sleeps;
     uint64_t probe_us; /* from then on the next walk is rehearsed, whether walks sleep or not */
+    uint64_t far_walk_us[FAR_KEY_GROUPS]; /* by a hash of the key: none is rehearsed before */
 };
 
 #define TRAILS_MAX 128 /* consumers of queues that are followed */
