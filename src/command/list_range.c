@@ -156,15 +156,27 @@ static void begin_search(struct object *list, struct object_cursor *cursor,
     object_cursor_lend(cursor);
 }
 
+/* On to the next element of that value. *steps grows by those that it passes. */
+static bool next_equal(struct object_cursor *cursor, struct bytes wanted, uint64_t *position,
+                       uint64_t *steps)
+{
+    for (struct bytes value;; ++*steps) {
+        *steps += object_leap_to(cursor, UINT64_MAX, wanted);
+        if (!list_next(cursor, position, &value))
+            return false;
+        if (bytes_equal(value, wanted))
+            return true;
+    }
+}
+
 /* The elements of that value, but not more than limit. list is not empty. */
 static uint64_t count_equal(struct object *list, struct bytes wanted, uint64_t limit)
 {
     struct object_cursor cursor;
-    struct bytes value;
-    uint64_t position, count = 0;
+    uint64_t position, steps = 0, count = 0;
     begin_search(list, &cursor, FORWARD);
-    while (count < limit && list_next(&cursor, &position, &value))
-        count += bytes_equal(value, wanted);
+    while (count < limit && next_equal(&cursor, wanted, &position, &steps))
+        count++;
     object_cursor_close(&cursor);
     return count;
 }
@@ -173,14 +185,12 @@ static uint64_t erase_equal(struct exec *x, struct object *list, struct bytes wa
                             uint64_t limit, enum direction direction)
 {
     struct object_cursor cursor;
-    struct bytes value;
-    uint64_t position, count = 0;
+    uint64_t position, steps = 0, count = 0;
     begin_search(list, &cursor, direction);
-    while (count < limit && !room_stops(x) && list_next(&cursor, &position, &value))
-        if (bytes_equal(value, wanted)) {
-            list_erase(list, position, wanted);
-            count++;
-        }
+    while (count < limit && !room_stops(x) && next_equal(&cursor, wanted, &position, &steps)) {
+        list_erase(list, position, wanted);
+        count++;
+    }
     object_cursor_close(&cursor);
     if (count > 0)
         list_mend(x, list);
@@ -219,12 +229,10 @@ static void lrem(struct exec *x)
 static bool find(struct object *list, struct bytes wanted, uint64_t *index)
 {
     struct object_cursor cursor;
-    struct bytes value;
     uint64_t position;
-    bool found = false;
+    *index = 0;
     begin_search(list, &cursor, FORWARD);
-    for (*index = 0; !found && list_next(&cursor, &position, &value); *index += !found)
-        found = bytes_equal(value, wanted);
+    const bool found = next_equal(&cursor, wanted, &position, index);
     object_cursor_close(&cursor);
     return found;
 }
@@ -335,6 +343,7 @@ static uint64_t reply_matches(struct exec *x, struct object *list, const struct 
     struct bytes value;
     begin_search(list, &cursor, direction);
     for (uint64_t i = 0; found < limit && i < looked_at && !long_read_takes_rest(x, list, i); i++) {
+        i += object_leap_to(&cursor, MIN(looked_at, long_read_next_look(i)) - i - 1, x->args[2]);
         const bool is_there = list_next(&cursor, &position, &value);
         CHECK(is_there);
         if (!bytes_equal(value, x->args[2]))

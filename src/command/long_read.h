@@ -63,6 +63,11 @@ static inline bool long_read_takes_rest(struct exec *x, const struct object *o, 
 {
     return (count & (count - 1)) == 0 && long_read_takes_part(x, o, 2 * count);
 }
+/* The next count at which that may be true. */
+static inline uint64_t long_read_next_look(uint64_t count)
+{
+    return count == 0 ? 1 : (uint64_t)2 << (63 - __builtin_clzll(count));
+}
 
 /* For a write whose whole reply is the string o of its first argument, before it changes that.
  * true: a worker makes the reply by get. The write goes on either way. */

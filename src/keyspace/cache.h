@@ -199,6 +199,8 @@ static inline bool cache_cursor_may_leap(const struct cache_cursor *cursor)
 /* Passes up to count rows that come before stop (empty: any), as far as that is quicker than
  * steps. Returns how many: often none, and on each node another number. */
 uint64_t cache_cursor_leap(struct cache_cursor *cursor, uint64_t count, struct bytes stop);
+/* The same of rows that come before the next one whose value is wanted. */
+uint64_t cache_cursor_leap_to(struct cache_cursor *cursor, uint64_t count, struct bytes wanted);
 void cache_cursor_close(struct cache_cursor *cursor);
 
 /* The rows that begin with one of prefixes (size:4 bytes ...), as they are now. NULL: more than

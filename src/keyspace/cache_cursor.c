@@ -677,17 +677,17 @@ static bool has_ranges(const struct cache_cursor *cursor)
 }
 
 /* Within a window, and up to the next dirty row, there is nothing to merge. */
-static uint64_t leap_in_window(struct cache_cursor *cursor, uint64_t count, struct bytes stop)
+static uint64_t leap_in_window(struct cache_cursor *cursor, struct kv_leap leap)
 {
     if (!cursor->has_windows || !cursor->below_is_taken || cursor->steps_max > 0 ||
         has_ranges(cursor))
         return 0;
     for (int i = 0; i < 2; i++) {
         const struct row *row = has_passed_level(cursor, i) ? NULL : peek(cursor, i);
-        if (row != NULL && (stop.size == 0 || is_nearer(cursor, row_key(row), stop)))
-            stop = row_key(row);
+        if (row != NULL && (leap.stop.size == 0 || is_nearer(cursor, row_key(row), leap.stop)))
+            leap.stop = row_key(row);
     }
-    const uint32_t rows = kv_windows_leap(cursor->below, cursor->direction == FORWARD, count, stop);
+    const uint32_t rows = kv_windows_leap(cursor->below, cursor->direction == FORWARD, leap);
     if (rows > 0) {
         keep_place(cursor, kv_iterator_key(cursor->below));
         cursor->below_passed = cursor->below_steps = 0;
@@ -746,7 +746,8 @@ static uint64_t leap_among_dirty(struct cache_cursor *cursor, uint64_t count, st
         return 0;
     keep_place(cursor, m.last);
     if (m.stored > 0) {
-        const uint32_t moved = kv_windows_leap(cursor->below, true, m.stored - 1, BYTES_NONE);
+        const uint32_t moved =
+            kv_windows_leap(cursor->below, true, (struct kv_leap){.count = m.stored - 1});
         CHECK(moved == m.stored - 1);
         cursor->below_is_taken = true;
         cursor->below_passed = cursor->below_steps = 0;
@@ -762,8 +763,13 @@ static uint64_t leap_among_dirty(struct cache_cursor *cursor, uint64_t count, st
 
 uint64_t cache_cursor_leap(struct cache_cursor *cursor, uint64_t count, struct bytes stop)
 {
-    const uint64_t rows = leap_in_window(cursor, count, stop);
+    const uint64_t rows = leap_in_window(cursor, (struct kv_leap){.count = count, .stop = stop});
     return rows == count ? rows : rows + leap_among_dirty(cursor, count - rows, stop);
+}
+
+uint64_t cache_cursor_leap_to(struct cache_cursor *cursor, uint64_t count, struct bytes wanted)
+{
+    return leap_in_window(cursor, (struct kv_leap){.count = count, .wanted = &wanted});
 }
 
 bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct bytes *value)
@@ -774,7 +780,7 @@ bool cache_cursor_next(struct cache_cursor *cursor, struct bytes *key, struct by
         *value = below_value(cursor);
         return true;
     }
-    if (leap_in_window(cursor, 1, BYTES_NONE) > 0) {
+    if (leap_in_window(cursor, (struct kv_leap){.count = 1}) > 0) {
         *key = cursor->place;
         *value = value_of(cursor, NULL);
         return true;

@@ -237,6 +237,9 @@ bool object_next(struct object_cursor *cursor, struct bytes *subkey, struct byte
 void object_cursor_lend(struct object_cursor *cursor);
 /* As count steps, for which there are elements; returns the last one's subkey. */
 struct bytes object_skip(struct object_cursor *cursor, uint64_t count);
+/* Passes up to count elements before the next one whose value is wanted, as far as that is quicker
+ * than steps, and is charged as those. Returns how many: on each node another number. */
+uint64_t object_leap_to(struct object_cursor *cursor, uint64_t count, struct bytes wanted);
 void object_cursor_close(struct object_cursor *cursor);
 /* So many elements from this one on are about to be looked up. If memory lacks the first, one walk
  * brings them all. Nothing but the time depends on it. */

@@ -441,10 +441,22 @@ bool rows_cursor_next(struct object_cursor *cursor, struct bytes *subkey, struct
     return true;
 }
 
+static bool may_leap(const struct object_cursor *cursor)
+{
+    return !cursor->packed && !cursor->object->hides_due && cache_cursor_may_leap(&cursor->rows);
+}
+
+uint64_t object_leap_to(struct object_cursor *cursor, uint64_t count, struct bytes wanted)
+{
+    const uint64_t rows = may_leap(cursor) ? cache_cursor_leap_to(&cursor->rows, count, wanted) : 0;
+    cursor->object->keyspace->touched += rows;
+    return rows;
+}
+
 uint64_t object_leap(struct object_cursor *cursor, uint64_t count, struct bytes stop)
 {
     struct object *o = cursor->object;
-    if (cursor->packed || o->hides_due || !cache_cursor_may_leap(&cursor->rows))
+    if (!may_leap(cursor))
         return 0;
     const struct bytes key = stop.size == 0 ? stop : rows_key(o, cursor->space, stop);
     const uint64_t rows = cache_cursor_leap(&cursor->rows, count, key);

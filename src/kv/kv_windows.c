@@ -388,9 +388,8 @@ static bool step(struct walk *w, bool forward)
     return go_from_edge(w, forward, true);
 }
 
-uint32_t kv_windows_leap(struct kv_iterator *i, bool forward, uint64_t count, struct bytes stop)
+static uint32_t rows_ahead(const struct walk *w, bool forward, uint64_t count, struct bytes stop)
 {
-    struct walk *w = walk_of(i);
     const struct window *window = w->window;
     if (window == NULL)
         return 0;
@@ -404,8 +403,18 @@ uint32_t kv_windows_leap(struct kv_iterator *i, bool forward, uint64_t count, st
         else
             high = steps - 1;
     }
-    w->at = forward ? w->at + low : w->at - low;
     return low;
+}
+
+uint32_t kv_windows_leap(struct kv_iterator *i, bool forward, struct kv_leap leap)
+{
+    struct walk *w = walk_of(i);
+    uint32_t rows = rows_ahead(w, forward, leap.count, leap.stop);
+    for (uint32_t n = 1; leap.wanted != NULL && n <= rows; n++)
+        if (bytes_equal(window_value(w->window, forward ? w->at + n : w->at - n), *leap.wanted))
+            rows = n - 1;
+    w->at = forward ? w->at + rows : w->at - rows;
+    return rows;
 }
 
 bool kv_windows_have_row(struct kv_iterator *i)

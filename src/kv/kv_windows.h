@@ -36,9 +36,14 @@ struct kv_iterator *kv_windows_iterate_near(struct kv_windows *all, struct kv_ra
 /* The same, but it makes windows only where a seek came over many deleted rows. */
 struct kv_iterator *kv_windows_iterate_sparse(struct kv_windows *all, struct kv_range range);
 
-/* Of such an iterator on a row: up to count steps at once, as far as its window has rows that come
- * before stop (empty: any). Returns how many. */
-uint32_t kv_windows_leap(struct kv_iterator *i, bool forward, uint64_t count, struct bytes stop);
+struct kv_leap {
+    uint64_t count;             /* of rows at most */
+    struct bytes stop;          /* they come before this key; empty: any */
+    const struct bytes *wanted; /* and before the first row of this value; NULL: any */
+};
+/* Of such an iterator on a row: several steps at once, as far as its window has rows. Returns how
+ * many. */
+uint32_t kv_windows_leap(struct kv_iterator *i, bool forward, struct kv_leap leap);
 bool kv_windows_have_row(struct kv_iterator *i); /* else it is the database's */
 /* The key so many rows further on, which may be beyond the range; false: its window ends before. */
 bool kv_windows_key_ahead(struct kv_iterator *i, uint32_t rows, struct bytes *key);

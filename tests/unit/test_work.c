@@ -8,6 +8,8 @@
 
 #include "machine_world.h"
 
+#include "base/prng.h"
+
 #define CACHE_BYTES (8 << 20)
 #define MANY 100
 
@@ -218,6 +220,72 @@ static void members_on_an_open_bound_are_not_walked(void **state)
     world_clear(&w);
 }
 
+/* --- lists ------------------------------------------------------------------------------------ */
+
+#define ELEMENTS 3000
+
+static void draw_list_command(struct prng *chance, char text[static 64])
+{
+    const int value = (int)prng_below(chance, ELEMENTS / 2), few = (int)prng_below(chance, 5) - 2;
+    const int most = (int)prng_below(chance, 2 * ELEMENTS);
+    switch (prng_below(chance, 6)) {
+    case 0:
+        snprintf(text, 64, "LREM l %d v%d", few, value);
+        break;
+    case 1:
+        snprintf(text, 64, "LINSERT l %s v%d v%d", few < 0 ? "BEFORE" : "AFTER", value, most / 4);
+        break;
+    case 2:
+        snprintf(text, 64, "LSET l %d v%d", most / 4, value);
+        break;
+    case 3:
+        snprintf(text, 64, "LPOS l v%d RANK %d", value, few == 0 ? 3 : few);
+        break;
+    default:
+        snprintf(text, 64, "LPOS l v%d RANK %d COUNT 0 MAXLEN %d", value, few < 0 ? -1 : 1, most);
+    }
+}
+
+/* Without a cache there are no windows, so each element is a step. */
+static void searches_that_leap_have_the_replies_and_the_charge_of_those_that_step(void **state)
+{
+    (void)state;
+    struct world w[2];
+    struct prng chance;
+    char text[64];
+    uint64_t steps[2] = {0};
+    prng_seed(&chance, 1);
+    for (int k = 0; k < 2; k++) {
+        world_init(&w[k], k == 0 ? 0 : CACHE_BYTES);
+        world_raise_level(&w[k], FEATURE_LEVEL_MAX);
+        for (int i = 0; i < ELEMENTS; i++) {
+            snprintf(text, sizeof(text), "RPUSH l v%d", i * 7 % (ELEMENTS / 2 - 100));
+            run(&w[k], text);
+        }
+    }
+    for (int i = 0; i < 600; i++) {
+        const char *replies[2];
+        uint64_t charges[2];
+        draw_list_command(&chance, text);
+        for (int k = 0; k < 2; k++) {
+            if (i % 100 == 0)
+                world_flush(&w[k]);
+            cache_turn(w[k].cache);
+            const uint64_t before = keyspace_touched(w[k].k);
+            rows_passed = 0;
+            replies[k] = run(&w[k], text);
+            charges[k] = keyspace_touched(w[k].k) - before;
+            steps[k] += rows_passed;
+        }
+        assert_string_equal(replies[1], replies[0]);
+        assert_int_equal(charges[1], charges[0]);
+    }
+    assert_int_equal(keyspace_digest(w[1].k), keyspace_digest(w[0].k));
+    assert_in_range(steps[1], 1, steps[0] / 8);
+    world_clear(&w[0]);
+    world_clear(&w[1]);
+}
+
 /* --- KEYS ------------------------------------------------------------------------------------- */
 
 /* Of a database with keys that are flushed, changed, deleted and due. *rows: that it walked. */
@@ -279,6 +347,7 @@ int main(void)
         cmocka_unit_test(trimming_what_is_acknowledged_does_not_walk_the_backlog),
         cmocka_unit_test(trimming_passes_over_pending_entries_from_level_23_on),
         cmocka_unit_test(members_on_an_open_bound_are_not_walked),
+        cmocka_unit_test(searches_that_leap_have_the_replies_and_the_charge_of_those_that_step),
         cmocka_unit_test(keys_found_in_memory_are_those_of_a_walk_at_the_same_charge),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
