@@ -8,7 +8,7 @@
 
 #include "base/prng.h"
 #include "check/check.h"
-#include "kv/backup_set.h"
+#include "kv/place.h"
 #include "kv/state_store.h"
 #include "machine/entry.h"
 #include "raft/types.h"
@@ -46,14 +46,6 @@ static enum status make_part(struct new_dir *d, struct error *e)
     return disk_make_dir(d->disk, d->part, e);
 }
 
-bool new_dir_place(const char *dir, char place[static DISK_PATH_MAX])
-{
-    enum status status = disk_resolve(disk_real(), dir, place, NULL);
-    if (status == STATUS_NOT_FOUND)
-        status = disk_resolve_parent(disk_real(), dir, place, NULL);
-    return status == STATUS_OK;
-}
-
 enum status new_dir_begin(struct new_dir *d, const char *dir, const struct log_reset *state,
                           struct error *e)
 {
@@ -63,8 +55,8 @@ enum status new_dir_begin(struct new_dir *d, const char *dir, const struct log_r
     d->index = state->index;
     d->term = state->term;
     enum status status = d->index == 0 ? STATUS_OK : take_config(d, state->config, e);
-    if (status == STATUS_OK && new_dir_place(dir, place))
-        status = backup_refuse_taken_name(d->disk, place, e);
+    if (status == STATUS_OK && place_of(d->disk, dir, place))
+        status = place_refuse_taken(d->disk, NULL, place, e);
     if (status == STATUS_OK)
         status = make_part(d, e);
     if (status == STATUS_OK)

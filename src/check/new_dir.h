@@ -33,9 +33,6 @@ struct new_dir {
     struct buf memory;
 };
 
-/* dir, resolved, for the checks of where it lies. false: they are left out, since a relative path
- * still works where the way to the working directory is closed to this user. */
-bool new_dir_place(const char *dir, char place[static DISK_PATH_MAX]);
 /* dir must be empty or not there. state: where it ends; index 0 = it has applied nothing. */
 enum status new_dir_begin(struct new_dir *d, const char *dir, const struct log_reset *state,
                           struct error *e);

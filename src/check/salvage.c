@@ -12,7 +12,7 @@
 #include "check/check.h"
 #include "check/new_dir.h"
 #include "kv/kv.h"
-#include "kv/state_store.h"
+#include "kv/place.h"
 #include "machine/entry.h"
 #include "machine/verify.h"
 #include "raft/types.h"
@@ -101,7 +101,7 @@ static enum status salvage(struct salvage *s, const char *to, struct error *e)
     s->clock_ms = n->clock_ms;
     char place[DISK_PATH_MAX];
     enum status status =
-        new_dir_place(to, place) ? state_store_refuse_inside(n->disk, n->dir, place, e) : STATUS_OK;
+        place_of(n->disk, to, place) ? place_refuse_taken(n->disk, n->dir, place, e) : STATUS_OK;
     if (status == STATUS_OK)
         status = new_dir_begin(&s->to, to, &state, e);
     if (status == STATUS_OK && n->applied_index > 0)

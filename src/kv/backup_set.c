@@ -266,32 +266,16 @@ enum status backup_refuse_as_node(struct disk *disk, const char *dir, struct err
                 "makes one of it", dir);
 }
 
-static bool is_name_of_series(const char *name)
+bool backup_is_name_of_whole(const char *name)
+{
+    return number_named(name) != 0;
+}
+
+bool backup_is_name_of_part(const char *name)
 {
     int size = 0;
     sscanf(name, BACKUP_PART_PREFIX "%*[0-9]%n", &size);
-    return number_named(name) != 0 || (size > 0 && name[size] == '\0');
-}
-
-enum status backup_refuse_taken_name(struct disk *disk, const char *path, struct error *e)
-{
-    char parent[DISK_PATH_MAX], *slash;
-    snprintf(parent, sizeof(parent), "%s", path);
-    while ((slash = strrchr(parent, '/')) != NULL) {
-        bool is_series = false;
-        *slash = '\0';
-        if (!is_name_of_series(slash + 1))
-            continue;
-        const enum status status = disk_exists(disk, parent, "SERIES", &is_series, e);
-        if (status != STATUS_OK)
-            return status;
-        if (is_series)
-            return fail(e, STATUS_INVALID,
-                        "%.200s lies in a series of backups, which takes the name %.40s for its "
-                        "own: choose another directory",
-                        path, slash + 1);
-    }
-    return STATUS_OK;
+    return size > 0 && name[size] == '\0';
 }
 
 /* --- files ------------------------------------------------------------------------------------ */

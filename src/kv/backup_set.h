@@ -67,9 +67,9 @@ enum status backup_path(const char *dir, uint64_t number, char path[static DISK_
 /* Fails if dir is a backup or a series, and no node has run there: one that opens it writes into
  * it, and takes its state for damaged. */
 enum status backup_refuse_as_node(struct disk *disk, const char *dir, struct error *e);
-/* Fails if path, which is resolved, lies in a series under the name of a backup, whole or not: the
- * series would count it as damaged, or remove it. */
-enum status backup_refuse_taken_name(struct disk *disk, const char *path, struct error *e);
+/* Whether a series counts what has this name as a backup, or removes it as an unfinished one. */
+bool backup_is_name_of_whole(const char *name);
+bool backup_is_name_of_part(const char *name);
 
 /* Reads a file of a backup, compares size and checksum; writes it to path unless that is NULL. */
 enum status backup_take(struct disk *disk, const char *backup, const struct backup_file *file,

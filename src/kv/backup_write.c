@@ -15,7 +15,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/panic.h"
-#include "kv/state_store.h"
+#include "kv/place.h"
 
 #define SYNC_BYTES ((uint64_t)8 << 20) /* at once: no sync of the log waits for much more */
 #define SERIES_TEXT "avow-backups 1\n"
@@ -48,13 +48,12 @@ static enum status resolve_dir(struct backup_writer *w, const char *path, struct
 static enum status check_apart(struct backup_writer *w, const char *node_dir, struct error *e)
 {
     char own[DISK_PATH_MAX];
-    enum status status = disk_resolve(w->disk, node_dir, own, e);
+    const enum status status = disk_resolve(w->disk, node_dir, own, e);
     if (status != STATUS_OK)
         return status;
     if (disk_path_below(w->dir, own) != NULL || disk_path_below(own, w->dir) != NULL)
         return fail(e, STATUS_INVALID, "backups cannot lie in this node's directory, nor above");
-    status = state_store_refuse_inside(w->disk, node_dir, w->dir, e); /* it may be a link */
-    return status == STATUS_OK ? backup_refuse_taken_name(w->disk, w->dir, e) : status;
+    return place_refuse_taken(w->disk, node_dir, w->dir, e); /* log and state may be links */
 }
 
 /* A series, or made one. */

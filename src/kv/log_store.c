@@ -514,3 +514,19 @@ enum status log_store_discard(struct disk *disk, const char *dir, struct error *
         status = kv_destroy(disk, path, e);
     return status == STATUS_OK ? disk_remove_in(disk, dir, MARK_FILE, e) : status;
 }
+
+bool log_store_takes_name(const char *name)
+{
+    static const char *const forms[][2] = {
+        {"", ".log"}, {"", ".sst"}, {"MANIFEST-", ""}, {"OPTIONS-", ""}}; /* around a number */
+    for (size_t i = 0; i < ARRAY_COUNT(forms); i++) {
+        const size_t at = strlen(forms[i][0]);
+        if (strncmp(name, forms[i][0], at) != 0)
+            continue;
+        const size_t digits = strspn(name + at, "0123456789");
+        if (digits > 0 && strcmp(name + at + digits, forms[i][1]) == 0)
+            return true;
+    }
+    return strcmp(name, "CURRENT") == 0 || strcmp(name, "IDENTITY") == 0 ||
+           strcmp(name, "LOCK") == 0;
+}

@@ -126,6 +126,8 @@ enum status log_store_open(const struct log_store_options *options, struct log_s
 void log_store_close(struct log_store *store); /* NULL is fine */
 /* Removes the log of the node in dir, which is not open, and its mark. */
 enum status log_store_discard(struct disk *disk, const char *dir, struct error *e);
+/* Whether RocksDB takes what has this name in the log's folder for a file of its own. */
+bool log_store_takes_name(const char *name);
 
 /* Makes a new directory somebody's. Panics when it is somebody else's. */
 enum status log_store_identify(struct log_store *store, const struct log_identity *identity,

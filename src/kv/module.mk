@@ -11,7 +11,7 @@ libkv_a_SOURCES = \
 	%D%/tree.h %D%/tree.c %D%/kv_mem.h %D%/kv_mem_internal.h %D%/kv_mem.c %D%/kv_mem_disk.c \
 	%D%/log_format.h %D%/log_format.c %D%/log_store.h %D%/log_store_internal.h \
 	%D%/log_store.c %D%/log_recover.c \
-	%D%/state_store.h %D%/state_store.c \
+	%D%/state_store.h %D%/state_store.c %D%/place.h %D%/place.c \
 	%D%/segment.h %D%/segment.c %D%/backup_set.h %D%/backup_set.c %D%/backup_write.c
 
 KV_TESTS = tests/unit/test_kv tests/unit/test_kv_rocks tests/unit/test_log_store \

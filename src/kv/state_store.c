@@ -18,7 +18,7 @@
 #define INCOMING_NAME "incoming"
 #define ASIDE_NAME "damaged-generations"
 #define CHECKPOINT_PREFIX "checkpoint-"
-#define HASH_KEY_PATH STATE_DIR "/HASH-KEY"
+#define HASH_KEY_PATH STATE_DIR "/" STATE_HASH_KEY_FILE
 #define CURRENT_BYTES_MAX 32
 
 struct state_store {
@@ -461,20 +461,8 @@ bool state_store_is_missing(const struct state_store_options *options)
     return is_missing;
 }
 
-enum status state_store_refuse_inside(struct disk *disk, const char *dir, const char *path,
-                                      struct error *e)
+bool state_store_takes_name(const char *name)
 {
-    char named[DISK_PATH_MAX], store[DISK_PATH_MAX], name[DISK_PATH_MAX];
-    const bool is_known = disk_join(named, dir, STATE_DIR, NULL) == STATUS_OK &&
-                          disk_resolve(disk, named, store, NULL) == STATUS_OK;
-    const char *below = is_known ? disk_path_below(path, store) : NULL;
-    if (below == NULL)
-        return STATUS_OK;
-    snprintf(name, sizeof(name), "%.*s", (int)strcspn(below, "/"), below);
-    if (generation_named(name) == 0 && !is_temporary(name) && strcmp(name, ASIDE_NAME) != 0)
-        return STATUS_OK;
-    return fail(e, STATUS_INVALID,
-                "%.200s lies in the node's state, under a name that the node removes: choose "
-                "another directory",
-                path);
+    return generation_named(name) != 0 || is_temporary(name) || strcmp(name, ASIDE_NAME) == 0 ||
+           strcmp(name, CURRENT_NAME) == 0 || strcmp(name, STATE_HASH_KEY_FILE) == 0;
 }

@@ -26,6 +26,7 @@ struct kv;
 struct state_store;
 
 #define STATE_DIR "state"
+#define STATE_HASH_KEY_FILE "HASH-KEY" /* in it */
 
 /* What the node's log says of its state. */
 enum state_expected {
@@ -99,8 +100,7 @@ void state_store_drop_aside(const struct state_store *store);
 /* After state_store_open() has failed: whether there is no generation at all. */
 bool state_store_is_missing(const struct state_store_options *options);
 
-/* Fails if path, which is resolved, lies where the store of the node in dir would remove it. */
-enum status state_store_refuse_inside(struct disk *disk, const char *dir, const char *path,
-                                      struct error *e);
+/* Whether the store may remove or replace what has this name in its folder. */
+bool state_store_takes_name(const char *name);
 
 #endif

@@ -727,7 +727,7 @@ def nothing_is_written_under_a_name_of_a_series_or_a_state() -> None:
         cluster.form()
         backup(node, series)
         taken = [(series + "/000009", "lies in a series of backups"), (series + "/part-1", "lies in a series of backups")]
-        taken += [(disk + name, "lies in the node's state") for name in ("/2027", "/1/new", "/incoming")]
+        taken += [(disk + name, "lies in a node's state") for name in ("/2027", "/1/new", "/incoming")]
         for place, cause in taken:
             try:
                 raise AssertionError("%s: %r" % (place, node.call("RAFT", "BACKUP", place)))
