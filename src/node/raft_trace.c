@@ -177,6 +177,11 @@ void raft_trace_flush(struct buf *to, const struct raft_output *output)
 
 /* --- in --------------------------------------------------------------------------------------- */
 
+bool raft_trace_may_begin(struct bytes head)
+{
+    return head.size >= RAFT_TRACE_HEAD_SIZE && bytes_data(head)[sizeof(uint32_t)] == RECORD_OPEN;
+}
+
 static void take_set(struct reader *r, struct raft_set *set)
 {
     set->count = reader_u8(r);

@@ -22,6 +22,10 @@ void raft_trace_input(struct buf *to, const struct raft_input *input, enum statu
                       raft_index first);
 void raft_trace_flush(struct buf *to, const struct raft_output *output);
 
+#define RAFT_TRACE_HEAD_SIZE 5
+/* Whether a file with these first bytes may be a trace. */
+bool raft_trace_may_begin(struct bytes head);
+
 struct raft_replay {
     uint64_t lives, inputs, flushes;
     size_t bytes;     /* replayed; what is behind them is half a record */

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "base/clock.h"
 #include "base/encode.h"
@@ -15,6 +16,7 @@
 #include "base/sha1.h"
 #include "command/secrets.h"
 #include "keyspace/keyspace.h"
+#include "kv/disk.h"
 #include "machine/machine.h"
 #include "runtime/loop.h"
 #include "server/client_ask.h"
@@ -31,6 +33,7 @@
 #include "server/uses.h"
 
 #define CRON_US 100000
+#define PIDFILE_BYTES_MAX 16 /* any pid, and the end of its line */
 #define SIZES_PER_CRON 5000 /* rows: some milliseconds */
 
 /* --- SIGHUP ----------------------------------------------------------------------------------- */
@@ -73,12 +76,49 @@ static enum status share_descriptors(struct server *s, struct error *e)
     return STATUS_OK;
 }
 
+/* The first bytes of a plain file. false: there is none that can be read. */
+static bool read_pidfile(const char *path, struct buf *text)
+{
+    struct stat about;
+    const struct disk_span head = {0, PIDFILE_BYTES_MAX + 1};
+    return stat(path, &about) == 0 && S_ISREG(about.st_mode) &&
+           disk_read(disk_real(), path, head, text, NULL) == STATUS_OK;
+}
+
+/* Zeros are what a loss of power may leave of a pid. */
+static bool holds_more_than_a_pid(const char *path)
+{
+    struct buf text = {0};
+    bool is_more = read_pidfile(path, &text) && text.size > PIDFILE_BYTES_MAX;
+    for (size_t i = 0; i < text.size; i++)
+        is_more |= buf_data(&text)[i] != '\0' && !strchr("0123456789 \r\n", buf_data(&text)[i]);
+    buf_clear(&text);
+    return is_more;
+}
+
+/* Not a device such as /dev/null, nor a file that another node has written since. */
+static void remove_pidfile(const char *path)
+{
+    struct buf text = {0};
+    char own[PIDFILE_BYTES_MAX];
+    snprintf(own, sizeof(own), "%d\n", (int)getpid());
+    if (read_pidfile(path, &text) && /* a full disk leaves it empty */
+        (text.size == 0 || bytes_equal(buf_bytes(&text), bytes_from_string(own))))
+        unlink(path);
+    buf_clear(&text);
+}
+
 /* A node without its pid file serves all the same, as Redis does. */
 static void write_pidfile(struct server *s)
 {
     const char *path = s->config.pidfile;
     if (*path == '\0')
         return;
+    if (holds_more_than_a_pid(path)) {
+        log_warn("server", "cannot write the pidfile", "path=%s error=\"%s\"", path,
+                 "the file holds something else than a pid, and is kept");
+        return;
+    }
     FILE *f = fopen(path, "we");
     bool is_written = f != NULL && fprintf(f, "%d\n", (int)getpid()) > 0;
     is_written = f != NULL && fclose(f) == 0 && is_written;
@@ -138,7 +178,7 @@ void server_close(struct server *s)
     service_close(&s->service);
     server_clear(s);
     if (s->has_pidfile)
-        unlink(s->config.pidfile);
+        remove_pidfile(s->config.pidfile);
 }
 
 /* --- a turn ----------------------------------------------------------------------------------- */

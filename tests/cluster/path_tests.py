@@ -30,6 +30,31 @@ def stopped_with_series(cluster: Cluster) -> Node:
     return node
 
 
+def a_pid_or_a_trace_replaces_only_its_like() -> None:
+    with Cluster(1, namespaces=False) as cluster:
+        node, top = stopped_with_series(cluster), Path(cluster.directory)
+        dump, pid, trace = top / "old.rdb", top / "pid", top / "trace"
+        dump.write_text("REDIS0010")
+        assert "a file that is no trace" in attempt(node, "--raft-trace", str(dump))
+        (top / "nowhere").symlink_to("/dev/null")
+        for path in (dump, top / "nowhere"):
+            node.start("--pidfile", str(path), "--raft-trace", str(trace))  # the second time over the first trace
+            cluster.wait_writable()
+            assert node.terminate() == 0
+            assert os.path.lexists(path), path
+        assert dump.read_text() == "REDIS0010"
+        assert "something else than a pid" in node.log_tail(1000)
+        for stale, later in (("4194304\n", None), ("\0" * 6, "1\n")):
+            pid.write_text(stale)
+            node.start("--pidfile", str(pid))
+            cluster.wait_writable()
+            assert int(pid.read_text()) == node.process.pid
+            if later:
+                pid.write_text(later)  # by a second node with the same setting
+            assert node.terminate() == 0
+            assert (pid.read_text() if pid.exists() else None) == later
+
+
 def nothing_is_saved_or_restored_into_another_node_s_state() -> None:
     with Cluster(1, namespaces=False) as cluster:
         node = stopped_with_series(cluster)
@@ -49,5 +74,6 @@ def nothing_is_saved_or_restored_into_another_node_s_state() -> None:
 
 
 TESTS = [
+    a_pid_or_a_trace_replaces_only_its_like,
     nothing_is_saved_or_restored_into_another_node_s_state,
 ]
