@@ -140,9 +140,8 @@ static void check_settings(struct doctor *d)
 {
     struct bytes rest = buf_bytes(&d->s->config.warnings), line;
     while (config_cut_line(&rest, &line))
-        say(d, "correct it and restart this node: a host has no port, scheme, brackets, comma or "
-               "blank",
-            "A setting is wrong: %.*s.", (int)line.size, (const char *)line.data);
+        say(d, "correct it and restart this node", "A setting is wrong: %.*s.", (int)line.size,
+            (const char *)line.data);
 }
 
 static void check_leader(struct doctor *d)

@@ -64,6 +64,7 @@ void config_clear(struct config *c)
     }
     free(c->renames);
     config_clear_users(c);
+    buf_clear(&c->files_read);
     buf_clear(&c->notes);
     buf_clear(&c->warnings);
     buf_clear(&c->mistakes);

@@ -137,6 +137,7 @@ struct config {
     size_t rename_count;
     uint32_t include_depth, include_count;
     bool is_from_stream; /* in part: a second start of the process would not find that again */
+    struct buf files_read; /* paths of settings and users, each followed by a NUL */
     struct buf notes;    /* what is set and has no effect here: a line each */
     struct buf warnings; /* what is wrong, but need not keep a node from working: a line each */
     struct buf mistakes; /* all that is wrong in the files: a line each */
@@ -194,7 +195,7 @@ enum status config_read_arguments(struct config *c, int argc, char **argv, struc
 /* The command that clients mean by name: renamed ones have another. false: nobody may run it. */
 bool config_meant_command(const struct config *c, struct bytes name, struct bytes *meant);
 
-/* What one row alone cannot tell: ports, ticks, secrets. Reads aclfile. */
+/* What one row alone cannot tell: ports, ticks, secrets, paths. Reads aclfile. */
 enum status config_finish(struct config *c, struct error *e);
 
 /* Whether certificates are needed. */

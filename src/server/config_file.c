@@ -17,7 +17,7 @@
 #include "command/foreign.h"
 #include "command/settings.h"
 #include "keyspace/keyspace.h"
-#include "kv/disk.h"
+#include "server/config_paths.h"
 #include "server/config_table.h"
 #include "server/config_users.h"
 
@@ -521,6 +521,7 @@ static enum status read_lines(struct config *c, const char *path, const struct l
 {
     struct buf content = {0};
     c->is_from_stream = c->is_from_stream || is_stream(path);
+    buf_append(&c->files_read, path, strlen(path) + 1);
     enum status status = config_slurp(path, &content, e);
     if (status == STATUS_OK)
         status = read_text(c, path, config_content(&content), reader, e);
@@ -628,45 +629,6 @@ enum status config_read_arguments(struct config *c, int argc, char **argv, struc
     return STATUS_OK;
 }
 
-/* path lies directly in dir, by the folders themselves when both are there, else by their names. */
-static bool lies_in(const char *path, const char *dir, const char **name)
-{
-    const char *slash = strrchr(path, '/');
-    *name = slash == NULL ? path : slash + 1;
-    char *parent = xstrdup(slash == NULL ? "." : path);
-    if (slash != NULL)
-        parent[slash == path ? 1 : slash - path] = '\0';
-    struct stat a, b;
-    const bool is_same = stat(parent, &a) == 0 && stat(dir, &b) == 0
-                             ? a.st_dev == b.st_dev && a.st_ino == b.st_ino
-                             : strcmp(parent, dir) == 0;
-    free(parent);
-    return is_same;
-}
-
-/* The node keeps its own data under this name in dir. */
-static bool is_taken(const char *name)
-{
-    static const char *const taken[] = {"log", "log.mark", "apply.mark", "state", "secret", "LOCK",
-                                        "quarantined", "heal", "healed", "founding"};
-    for (size_t i = 0; i < ARRAY_COUNT(taken); i++)
-        if (strcmp(name, taken[i]) == 0)
-            return true;
-    return false;
-}
-
-/* A log or pid file may lie in the node's directory, but not under a name that the node takes. */
-static enum status check_file_is_free(const char *directive, const char *path, const char *dir,
-                                      struct error *e)
-{
-    const char *name;
-    if (*path == '\0' || !lies_in(path, dir, &name) || !is_taken(name))
-        return STATUS_OK;
-    return fail(e, STATUS_INVALID, "%s %s: the node keeps its own data under '%s' in dir (%s); "
-                                   "choose another name, such as avow.%s",
-                directive, path, name, dir, strcmp(directive, "pidfile") == 0 ? "pid" : "log");
-}
-
 static enum status finish_ports(struct config *c, struct error *e)
 {
     const int64_t port = c->port != 0 ? c->port : c->tls_port;
@@ -701,7 +663,8 @@ static void warn_of_host(struct config *c, const char *directive, struct bytes h
     buf_printf(&c->warnings, "%s: '", directive);
     for (size_t i = 0; i < MIN(host.size, 100); i++)
         buf_append_u8(&c->warnings, bytes_data(host)[i] < ' ' ? '?' : bytes_data(host)[i]);
-    buf_append_string(&c->warnings, "' is not a host name or IP address\n");
+    buf_append_string(&c->warnings, "' is not a host name or IP address, which has no port, "
+                                    "scheme, brackets, comma or blank\n");
 }
 
 /* None is refused: a lone node serves with any of them, and members may meet by other hints. */
@@ -727,20 +690,11 @@ enum status config_finish(struct config *c, struct error *e)
         return STATUS_INVALID;
     if (config_wants_tls(c) && certificates_check(&c->tls, e) != STATUS_OK)
         return STATUS_INVALID;
-    if (*c->dbfilename == '\0' || strchr(c->dbfilename, '/') != NULL || is_taken(c->dbfilename))
-        return fail(e, STATUS_INVALID, "dbfilename '%s' must be the name of a file of its own in "
-                                       "dir, such as dump.rdb", c->dbfilename);
     if (c->heartbeat_ticks >= c->election_ticks)
         return fail(e, STATUS_INVALID, "heartbeat-ticks (%d) must be less than election-ticks (%d)",
                     (int)c->heartbeat_ticks, (int)c->election_ticks);
     if (*c->cluster_secret != '\0' && *c->cluster_secret_file != '\0')
         return fail(e, STATUS_INVALID, "set cluster-secret or cluster-secret-file, not both");
-    enum status status = check_file_is_free("logfile", c->logfile, c->dir, e);
-    if (status == STATUS_OK)
-        status = check_file_is_free("pidfile", c->pidfile, c->dir, e);
-    if (status == STATUS_OK)
-        status = check_file_is_free("raft-trace", c->raft_trace, c->dir, e);
-    if (status == STATUS_OK)
-        status = check_file_is_free("archive-dir", c->archive_dir, c->dir, e);
-    return status == STATUS_OK ? read_acl_file(c, e) : status;
+    const enum status status = read_acl_file(c, e);
+    return status == STATUS_OK ? config_check_paths(c, e) : status;
 }

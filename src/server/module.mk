@@ -1,7 +1,7 @@
 noinst_LIBRARIES += libserver.a
 libserver_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(JEMALLOC_CFLAGS)
 libserver_a_SOURCES = \
-	%D%/config.h %D%/config.c %D%/config_file.h %D%/config_file.c %D%/config_rewrite.c %D%/config_table.h %D%/config_table.c %D%/config_users.h %D%/config_users.c \
+	%D%/config.h %D%/config.c %D%/config_file.h %D%/config_file.c %D%/config_paths.h %D%/config_paths.c %D%/config_rewrite.c %D%/config_table.h %D%/config_table.c %D%/config_users.h %D%/config_users.c \
 	%D%/conn.h %D%/conn.c %D%/conn_output.c %D%/conn_socket.c %D%/io_threads.h %D%/io_threads_internal.h %D%/io_threads.c %D%/io_link.c %D%/io_thread.c %D%/complaints.h %D%/certificate_login.h %D%/certificate_login.c %D%/tls_reload.h %D%/tls_reload.c %D%/handshakes.h %D%/handshakes.c %D%/pause.h %D%/pause.c %D%/script_trail.h %D%/script_trail.c %D%/listen.h %D%/listen.c %D%/sights.h %D%/sights.c %D%/steps.h %D%/steps.c %D%/token.h %D%/token.c %D%/uses.h %D%/uses.c %D%/http_book.h %D%/http_book.c %D%/listener.h %D%/listener.c %D%/local_cluster.c %D%/cluster_nodes.h %D%/cluster_nodes.c %D%/sentinel.h %D%/sentinel.c %D%/sentinel_open.h %D%/sentinel_open.c %D%/shed.h %D%/shed.c \
 	%D%/session.h %D%/session.c %D%/confirm.h %D%/confirm.c %D%/judge.h %D%/judge.c %D%/guesses.h %D%/guesses.c %D%/dispatch.h %D%/dispatch_internal.h %D%/dispatch.c %D%/multi.c %D%/account.c %D%/reply_queue.c %D%/refusal.h %D%/refusal.c %D%/intake.h %D%/intake.c %D%/lines.h %D%/lines.c %D%/census.h %D%/census.c %D%/client_memory.h %D%/client_memory.c %D%/outlet.h %D%/outlet.c %D%/shared_output.h %D%/shared_output.c %D%/route.h %D%/route.c %D%/run.h %D%/run.c \
 	%D%/pending.h %D%/pending.c %D%/stats.h %D%/stats.c %D%/slowlog.h %D%/slowlog.c \
