@@ -82,6 +82,7 @@ struct batch {
     uint32_t due_reads;           /* as they were asked for by the first so many, */
     uint32_t generation;          /* before this one began, */
     uint64_t generation_us;       /* in this turn */
+    uint64_t room_wait;           /* the number of its wait for room: the lowest goes first */
     const void *owner;            /* the connection of all of them */
     struct batch *next_cold;
 };

@@ -207,6 +207,7 @@ void cold_await_room(struct shard *s, struct batch *b, const struct request *r,
         move_read(s, cold, b, r, record);
     CHECK(!cold->waits_for_room);
     cold->waits_for_room = true;
+    cold->room_wait = ++s->room_waits;
     cold->tries = FETCH_PASSES; /* or others would take the room while it fetches again */
     queue_remove(&cold->node);
     queue_push_back(&s->cold_for_room[kind], &cold->node);
@@ -240,12 +241,17 @@ void cold_forgotten(struct shard *s, const void *owner)
         resume(s, b);
 }
 
+/* The oldest: all kinds share the room for replies and for views, and one may use it up. */
 static struct batch *next_with_room(const struct shard *s)
 {
-    for (enum long_kind kind = 0; kind < LONG_KINDS; kind++)
-        if (!queue_is_empty(&s->cold_for_room[kind]) && long_reads_have_room(s, kind))
-            return batch_at(queue_first(&s->cold_for_room[kind]));
-    return NULL;
+    struct batch *oldest = NULL;
+    for (enum long_kind kind = 0; kind < LONG_KINDS; kind++) {
+        struct batch *const b = batch_at(queue_first(&s->cold_for_room[kind]));
+        if (b != NULL && (oldest == NULL || b->room_wait < oldest->room_wait) &&
+            long_reads_have_room(s, kind))
+            oldest = b;
+    }
+    return oldest;
 }
 
 bool cold_has_next(const struct shard *s)

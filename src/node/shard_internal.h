@@ -264,6 +264,7 @@ struct shard {
     struct queue cold_for_room[LONG_KINDS]; /* the same: waits for long_reads_have_room() */
     struct batch *cold_of[COLD_CHAINS]; /* all, by connection */
     uint32_t cold_count;
+    uint64_t room_waits;    /* that have begun, ever */
     bool holds_large_reads; /* shard_hold_large_reads() */
     uint64_t replied_bytes; /* by reads in the data loop, ever */
     size_t woken_bytes;     /* of the replies that apply has made for readers in this turn */

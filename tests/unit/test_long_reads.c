@@ -493,6 +493,46 @@ static void reads_that_have_room_again_keep_no_cold_read_waiting(void **state)
     end(&w, r, CLIENTS);
 }
 
+static void take_the_room(struct sw_world *w, struct sw_request *r)
+{
+    (void)r;
+    shard_hold_large_reads(w->shard, true);
+}
+
+static void reads_of_all_kinds_get_room_in_the_order_in_which_they_came(void **state)
+{
+    (void)state;
+    enum { FIRST, SCRIPT, HUGE, LAST, COUNT };
+    static const char *const texts[] = {"GET a", "EVAL return(#redis.call('LRANGE','l',0,-1)) 0",
+                                        "LRANGE huge 0 -1", "GET b"};
+    struct sw_request r[COUNT];
+    struct sw_world w;
+    begin(&w);
+    for (int i = 0; i < LONG_READ_HUGE_TIMES * LONG_ROWS; i += 8)
+        sw_write(&w, NULL, "RPUSH huge e e e e e e e e");
+    forget_rows(&w);
+    shard_hold_large_reads(w.shard, true);
+    for (int i = 0; i < COUNT; i++) {
+        r[i] = (struct sw_request){
+            .slot = {.owner = &r[i], .is_last = true, .is_urgent = i == FIRST || i == LAST}};
+        sw_read(&w, &r[i], texts[i]);
+        fetched_rows(&w);
+    }
+    w.on_done = take_the_room;
+    shard_hold_large_reads(w.shard, false);
+    turns(&w);
+    assert_true(r[FIRST].done);
+    assert_int_equal(w.shard->long_count, 0);
+    shard_hold_large_reads(w.shard, false);
+    turns(&w);
+    assert_int_equal(w.shard->room_taken[LONG_SCRIPT], 1);
+    assert_int_equal(w.shard->room_taken[LONG_HUGE], 1);
+    fetched_rows(&w);
+    for (int i = 0; i < COUNT; i++)
+        assert_true(r[i].done);
+    end(&w, r, COUNT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -513,6 +553,7 @@ int main(void)
         cmocka_unit_test(a_range_becomes_long_where_long_entries_follow_short_ones),
         cmocka_unit_test(large_reads_wait_with_their_connections_while_small_ones_go_on),
         cmocka_unit_test(reads_that_have_room_again_keep_no_cold_read_waiting),
+        cmocka_unit_test(reads_of_all_kinds_get_room_in_the_order_in_which_they_came),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
