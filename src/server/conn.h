@@ -238,6 +238,8 @@ void conn_answer(struct conn *c);
  * that the replies of a turn do not pile up in memory. Not under a limit that the operator has set:
  * that holds for all replies of a turn together, as in Redis. Closes nothing. */
 void conn_send_early(struct conn *c, size_t added);
+/* Between two replies: each connection sends what its socket takes. Closes nothing. */
+void conns_send_early(struct server *s);
 
 /* --- conn_socket.c ---------------------------------------------------------------------------- */
 

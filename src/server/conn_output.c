@@ -180,6 +180,17 @@ void conn_send_early(struct conn *c, size_t added)
         outlet_note(c, 0);
 }
 
+void conns_send_early(struct server *s)
+{
+    for (struct queue_node *n = queue_first(&s->conns); n != NULL; n = queue_next(&s->conns, n)) {
+        struct conn *c = container_of(n, struct conn, node);
+        if (c->out.size == 0 || c->lost_reply)
+            continue;
+        conn_note_output(c); /* the end of the turn sees to its events, and to a failure */
+        write_output(c);
+    }
+}
+
 void conns_flush(struct server *s)
 {
     struct queue_node *node;

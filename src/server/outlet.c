@@ -15,6 +15,8 @@
 /* The least pace that reads wait for, which a link of 100 Mbit/s keeps. */
 #define PACE_BYTES ((uint64_t)16 << 20)
 #define PACE_US 2000000
+/* Beyond OUTLET_BYTES_HARD within a turn: all sockets are tried once for so much, at most. */
+#define TURN_SLACK_BYTES ((uint64_t)256 << 20)
 /* From here on jemalloc gives the pages back within free(): 45 ms for 200 MB. */
 #define SLOW_FREE_BYTES ((size_t)8 << 20)
 
@@ -137,16 +139,34 @@ static struct conn *largest(struct server *s)
     return found;
 }
 
+/* The largest, if all others hold more than bytes. */
+static struct conn *largest_beyond(struct server *s, uint64_t bytes)
+{
+    struct conn *c = s->unsent_bytes > bytes ? largest(s) : NULL;
+    return c != NULL && s->unsent_bytes > bytes + held_bytes(c) ? c : NULL;
+}
+
+static void close_largest(struct server *s)
+{
+    for (struct conn *c; (c = largest_beyond(s, OUTLET_BYTES_HARD)) != NULL;) {
+        close_one(c, "it holds most");
+        outlet_free(s, &c->out); /* the turn may go on for long */
+    }
+}
+
+void outlet_limit(struct server *s)
+{
+    if (largest_beyond(s, OUTLET_BYTES_HARD + TURN_SLACK_BYTES) == NULL)
+        return;
+    conns_send_early(s);
+    close_largest(s);
+}
+
 void outlet_turn(struct server *s)
 {
     if (s->outlet_pace.state == OUTLET_HOLDS && s->now_us > s->outlet_pace.since_us + PACE_US)
         set_pace(s, OUTLET_GIVEN_UP);
-    while (s->unsent_bytes > OUTLET_BYTES_HARD) {
-        struct conn *c = largest(s);
-        if (c == NULL || s->unsent_bytes <= OUTLET_BYTES_HARD + held_bytes(c))
-            return;
-        close_one(c, "it holds most");
-    }
+    close_largest(s);
 }
 
 void outlet_cron(struct server *s)

@@ -5,7 +5,7 @@
  * of them hold is above OUTLET_BYTES_MAX, who has more than CONN_READ_SIZE unsent is asked nothing
  * more, and who has taken none of it for a while is closed. Requests that were taken before are
  * still answered, until all but the one that holds most hold OUTLET_BYTES_HARD: then that one is
- * closed. So memory is bounded by as much, one client's replies, and those of one turn. A text
+ * closed. So memory is bounded by as much, one client's replies, and some of one turn. A text
  * that connections share counts once (shared_output.h).
  *
  * So that clients who do read are not closed, replies are made at the pace at which they leave:
@@ -41,6 +41,9 @@ void outlet_note(struct conn *c, size_t sent);
 void outlet_free(struct server *s, struct buf *memory);
 /* Whether it may be asked for more. */
 bool outlet_may_take(const struct conn *c);
+/* Between two replies of a turn. If OUTLET_BYTES_HARD is far exceeded, sends what can be sent and
+ * closes the largest. */
+void outlet_limit(struct server *s);
 /* Each turn, when all was sent that could be: closes who is to go. */
 void outlet_turn(struct server *s);
 /* From time to time: those who take nothing. */

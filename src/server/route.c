@@ -8,6 +8,7 @@
 #include "server/events.h"
 #include "server/feed.h"
 #include "server/local.h"
+#include "server/outlet.h"
 #include "server/pending.h"
 #include "server/postponed.h"
 #include "server/refusal.h"
@@ -226,6 +227,8 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
     conn_send_early(c, size);
     if (was_write && !c->server->status.is_alone)
         conn_answer(c); /* the client works while the replies of others are made */
+    if (size > SHARD_SMALL_REPLY && c->server->busy.caller == NULL)
+        outlet_limit(c->server); /* an entry cannot pause, and may have thousands of these */
 }
 
 static void host_waits(void *context, struct reply_slot *shard)

@@ -339,6 +339,26 @@ static void large_reads_wait_for_clients_that_read_but_not_for_others(void **sta
     close(clients[1]);
 }
 
+static void the_limit_of_all_clients_holds_between_the_replies_of_an_entry(void **state)
+{
+    static char reply[32 * SHARD_SMALL_REPLY];
+    struct world *w = *state;
+    struct server *s = w->server;
+    memset(reply, '+', sizeof(reply) - 1);
+    ask(w, w->client, "GETDEL a\r\nGETDEL b\r\nGETDEL c\r\n");
+    fake_answer(s, 0, reply);
+    turn(w);
+    assert_true(recv(w->client, w->output, OUTPUT_MAX, 0) > 0);
+    const uint64_t sent_before = w->conn->bytes_out;
+    s->unsent_bytes += 2 * OUTLET_BYTES_HARD; /* of others */
+    fake_answer(s, 1, reply);
+    assert_true(w->conn->bytes_out > sent_before); /* that might have made the room */
+    assert_int_equal(s->conn_count, 0);
+    assert_int_equal(w->conn->out.capacity, 0);
+    assert_true(fake.calls[2].is_forgotten);
+    s->unsent_bytes -= 2 * OUTLET_BYTES_HARD;
+}
+
 /* As a busy pipeline, subscriber or replica has it. */
 static void a_backlog_that_is_filled_again_keeps_no_large_read_waiting(void **state)
 {
@@ -383,6 +403,7 @@ int main(void)
         TEST(a_client_is_read_again_when_the_replies_of_others_have_gone),
         TEST(who_has_read_while_the_loop_stood_still_stays),
         TEST(large_reads_wait_for_clients_that_read_but_not_for_others),
+        TEST(the_limit_of_all_clients_holds_between_the_replies_of_an_entry),
         TEST(a_backlog_that_is_filled_again_keeps_no_large_read_waiting),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
