@@ -4,6 +4,9 @@
  * (cold.c), or their replies would pile up behind it. Those that are in the log already, or have
  * waited for the same expiry, cannot wait: the host keeps their replies.
  *
+ * Of a read that cannot wait for room the job does, with its view: it is paced. Workers would
+ * otherwise make replies faster than the loop and the clients take them.
+ *
  * A script is long only if all later reads do wait, since it may come back without effect. */
 
 #include "node/shard_internal.h"
@@ -25,6 +28,7 @@ static const struct {
 
 struct long_job {
     struct queue_node node; /* of shard.long_reads */
+    struct queue_node line_node; /* of shard.paced */
     struct job job;
     struct shard *shard;
     struct long_read *read;
@@ -33,7 +37,7 @@ struct long_job {
     struct shard_script script; /* exec NULL: it is none */
     struct buf request;         /* a script's */
     enum long_kind kind;
-    bool takes_room;
+    bool takes_room, is_paced;
     const char *error; /* not NULL: its reply, whatever the worker makes */
     atomic_bool is_unwanted;
     bool has_run;
@@ -105,6 +109,7 @@ static void done(struct job *job)
         s->o.host->reply_end(s->o.context, slot, &reply, command);
     }
     release_later(j);
+    s->paced_running[j->kind] -= j->is_paced;
     job_free(j);
     s->purging = true; /* a grave may have waited for its view */
 }
@@ -146,6 +151,37 @@ uint64_t long_reads_rows(const struct shard *s, const struct reply_slot *slot, b
     return s->long_count < 2 * LONG_READS_MAX ? LONG_READ_HUGE_TIMES * rows_min(s) : 0;
 }
 
+static void submit(struct long_job *j)
+{
+    const struct workers_port *workers = &j->shard->o.workers;
+    j->shard->paced_running[j->kind] += j->is_paced;
+    workers->submit(workers->context, kinds[j->kind].worker, &j->job);
+}
+
+/* An install and the end of the node wait for all jobs, and must not wait for clients. */
+static bool may_submit_paced(const struct shard *s, enum long_kind kind)
+{
+    if (queue_is_empty(&s->paced[kind]))
+        return false;
+    return s->is_stopping || s->install.step != INSTALL_NONE ||
+           (!s->holds_large_reads && s->paced_running[kind] < kinds[kind].room);
+}
+
+void long_reads_turn(struct shard *s)
+{
+    for (enum long_kind kind = 0; kind < LONG_KINDS; kind++)
+        while (may_submit_paced(s, kind))
+            submit(container_of(queue_pop_front(&s->paced[kind]), struct long_job, line_node));
+}
+
+bool long_reads_are_due(const struct shard *s)
+{
+    for (enum long_kind kind = 0; kind < LONG_KINDS; kind++)
+        if (may_submit_paced(s, kind))
+            return true;
+    return false;
+}
+
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
                       const struct request *request, bool takes_room)
 {
@@ -161,6 +197,7 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     j->read = read;
     j->kind = long_kind_of(long_read_is_script(read), long_read_work(read), rows_min(s));
     j->takes_room = takes_room;
+    j->is_paced = !takes_room && long_read_work(read) >= rows_min(s); /* less: it is only cold */
     j->later = cold_hold(s, record->slot->owner);
     if (j->kind == LONG_SCRIPT) {
         request_encode(&j->request, request);
@@ -172,7 +209,12 @@ void long_reads_begin(struct shard *s, struct long_read *read, struct record *re
     s->long_count++;
     s->long_begun++;
     s->room_taken[j->kind] += j->takes_room;
-    s->o.workers.submit(s->o.workers.context, kinds[j->kind].worker, &j->job);
+    if (j->is_paced) {
+        queue_push_back(&s->paced[j->kind], &j->line_node);
+        long_reads_turn(s);
+    } else {
+        submit(j);
+    }
 }
 
 struct shard_script *shard_next_script(struct shard *s, struct shard_script *before)

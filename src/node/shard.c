@@ -46,8 +46,10 @@ static struct shard *shard_new(const struct shard_options *options)
     queue_init(&s->read_again);
     queue_init(&s->cold);
     queue_init(&s->cold_ready);
-    for (int kind = 0; kind < LONG_KINDS; kind++)
+    for (int kind = 0; kind < LONG_KINDS; kind++) {
         queue_init(&s->cold_for_room[kind]);
+        queue_init(&s->paced[kind]);
+    }
     queue_init(&s->long_reads);
     queue_init(&s->rehearsals.busy);
     queue_init(&s->preparations.all);
@@ -339,7 +341,7 @@ bool shard_admin(struct shard *s, struct admin *admin)
 
 void shard_stop(struct shard *s)
 {
-    s->stop_due = true;
+    s->stop_due = s->is_stopping = true;
     tell_stop(s);
 }
 
@@ -347,7 +349,7 @@ void shard_stop(struct shard *s)
 
 static uint64_t due_us(const struct shard *s)
 {
-    if (apply_is_due(s))
+    if (apply_is_due(s) || long_reads_are_due(s))
         return 0;
     if (s->committed_count < COMMITTED_MAX && mailbox_count(s->o.inbox) > 0)
         return 0;
@@ -397,6 +399,7 @@ uint64_t shard_turn(struct shard *s)
     propose_seal_anew(s);
     propose_close(s);
     reads_close(s);
+    long_reads_turn(s); /* before reads take the room */
 
     const uint64_t applied_before = s->applied_index;
     /* What may run on the state as it is need not wait for what came later. */

@@ -272,6 +272,9 @@ struct shard {
     /* long_reads.c */
     struct queue long_reads;
     uint32_t long_count, room_taken[LONG_KINDS];
+    struct queue paced[LONG_KINDS];     /* jobs that no worker has yet, oldest first */
+    uint32_t paced_running[LONG_KINDS]; /* and those that have left it */
+    bool is_stopping;                   /* shard_stop() */
     uint64_t long_begun;
 
     /* expiry.c */
@@ -524,6 +527,8 @@ uint8_t long_reads_full_kinds(const struct shard *s);                  /* exec.f
  * for that; a stream of reads that cannot would otherwise keep the rest waiting for ever. */
 void long_reads_begin(struct shard *s, struct long_read *read, struct record *record,
                       const struct request *request, bool takes_room);
+void long_reads_turn(struct shard *s); /* paced jobs go to workers, as far as there is room */
+bool long_reads_are_due(const struct shard *s);
 /* Those that are still at work end soon, with this error. */
 void long_reads_end_scripts(struct shard *s, const char *error);
 void long_reads_forgotten(struct shard *s, const struct record *record); /* of any request */

@@ -9,8 +9,8 @@
  * that connections share counts once (shared_output.h).
  *
  * So that clients who do read are not closed, replies are made at the pace at which they leave:
- * above OUTLET_BYTES_PACED, large reads wait (shard_hold_large_reads). They do not wait for clients
- * that take next to nothing: then the pace is given up until there is room again. */
+ * above OUTLET_BYTES_PACED, large reads and late replies wait (shard_hold_large_reads). They do not
+ * wait for clients that take next to nothing: then the pace is given up until there is room. */
 
 #ifndef SERVER_OUTLET_H
 #define SERVER_OUTLET_H

@@ -52,10 +52,16 @@ static void end(struct sw_world *w, struct sw_request *requests, size_t count)
 /* Rows and rehearsals come; jobs of long reads stay where they are. */
 static void run_readers(struct sw_world *w)
 {
-    for (turns(w); w->fetch_count > w->shard->long_count; turns(w))
-        for (uint32_t i = w->fetch_count; i-- > 0;)
-            if (w->fetches[i]->place > 0)
+    for (bool has_run = true; has_run;) {
+        turns(w);
+        has_run = false;
+        for (uint32_t i = w->fetch_count; i-- > 0;) {
+            if (w->fetches[i]->place > 0) {
                 sw_fetch(w, i);
+                has_run = true;
+            }
+        }
+    }
 }
 
 /* A transaction of the first command and so many times the other, then the last unless NULL. */
@@ -170,6 +176,37 @@ static void reads_between_writes_go_to_workers_and_take_no_room(void **state)
     for (int i = 0; i <= CLIENTS; i++)
         assert_string_equal(sw_reply(&r[i]), "$-1\r\n");
     end(&w, r, CLIENTS + 1);
+}
+
+static void late_replies_wait_for_room_unless_the_node_stops(void **state)
+{
+    (void)state;
+    static struct sw_request r[CLIENTS];
+    struct sw_world w;
+    begin(&w);
+    shard_hold_large_reads(w.shard, true);
+    for (int i = 0; i < CLIENTS; i++) {
+        r[i].slot.owner = &r[i];
+        sw_ride(&w, &r[i], "GET a");
+    }
+    sw_write(&w, NULL, "DEL a");
+    fetched_rows(&w);
+    assert_int_equal(w.shard->long_count, CLIENTS);
+    assert_true(w.next_due_us > w.now_us);
+    shard_hold_large_reads(w.shard, false);
+    turns(&w);
+    shard_hold_large_reads(w.shard, true);
+    shard_forget(w.shard, &r[ROOM].slot);
+    fetched_rows(&w);
+    for (int i = 0; i < CLIENTS; i++)
+        assert_int_equal(r[i].done, i < ROOM);
+    shard_stop(w.shard);
+    sw_turn(&w);
+    while (w.fetch_count > 0)
+        sw_fetch(&w, 0);
+    for (int i = 0; i < CLIENTS; i++)
+        assert_int_equal(r[i].reply.size, i == ROOM ? 0 : strlen("$70000\r\n\r\n") + LARGE_BYTES);
+    end(&w, r, CLIENTS);
 }
 
 static void assert_replies(struct sw_request *r, const char *head, int times, const char *each,
@@ -540,6 +577,7 @@ int main(void)
         cmocka_unit_test(a_read_that_waits_for_room_counts_its_keys_once),
         cmocka_unit_test(scripts_that_take_all_their_room_keep_no_other_read_waiting),
         cmocka_unit_test(reads_between_writes_go_to_workers_and_take_no_room),
+        cmocka_unit_test(late_replies_wait_for_room_unless_the_node_stops),
         cmocka_unit_test(the_rest_of_a_transaction_sees_the_moment_of_its_beginning),
         cmocka_unit_test(a_transaction_stays_for_a_command_that_needs_the_loop),
         cmocka_unit_test(a_worker_reads_the_large_strings_of_many_keys),
