@@ -132,6 +132,11 @@ void shard_hold_large_reads(struct shard *s, bool holds)
     s->holds_large_reads = holds;
 }
 
+void shard_hold_late_replies(struct shard *s, bool holds)
+{
+    s->holds_late_replies = holds;
+}
+
 uint8_t long_reads_full_kinds(const struct shard *s)
 {
     uint8_t full = 0;
@@ -164,7 +169,7 @@ static bool may_submit_paced(const struct shard *s, enum long_kind kind)
     if (queue_is_empty(&s->paced[kind]))
         return false;
     return s->is_stopping || s->install.step != INSTALL_NONE ||
-           (!s->holds_large_reads && s->paced_running[kind] < kinds[kind].room);
+           (!s->holds_late_replies && s->paced_running[kind] < kinds[kind].room);
 }
 
 void long_reads_turn(struct shard *s)

@@ -141,10 +141,11 @@ bool shard_has_read_room(const struct shard *s); /* for shard_read() */
  * only take the room of others. Ask again when one is answered. */
 bool shard_reads_pile_up(struct shard *s, const void *owner);
 /* While it holds, reads that are long or whose replies exceed SHARD_SMALL_REPLY wait with their
- * connections, without a timeout. Those that cannot take effect, and if they are long their replies
- * wait. May be called during a turn. */
+ * connections, if they can, and without a timeout. May be called during a turn. */
 #define SHARD_SMALL_REPLY ((size_t)64 << 10)
 void shard_hold_large_reads(struct shard *s, bool holds);
+/* The same of the replies of long reads that cannot wait, and so have taken effect. */
+void shard_hold_late_replies(struct shard *s, bool holds);
 /* Which batch shard_read() adds to: what is asked of the leader for one of its reads, and has come
  * before the number changes, holds for all. Never 0. */
 uint64_t shard_read_batch(const struct shard *s);

@@ -274,6 +274,7 @@ struct shard {
     uint32_t long_count, room_taken[LONG_KINDS];
     struct queue paced[LONG_KINDS];     /* jobs that no worker has yet, oldest first */
     uint32_t paced_running[LONG_KINDS]; /* and those that have left it */
+    bool holds_late_replies;            /* shard_hold_late_replies() */
     bool is_stopping;                   /* shard_stop() */
     uint64_t long_begun;
 

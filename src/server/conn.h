@@ -100,6 +100,7 @@ struct conn {
     struct queue_node intake_node; /* those with much unparsed (intake.h) */
     size_t intake_bytes;          /* as counted there */
     size_t unsent_bytes;          /* out's memory and parked_bytes, as counted in outlet.h */
+    size_t paced_out_bytes;       /* its part of outlet_pace.out_bytes */
     size_t awaited_bytes;         /* of its backlog, which large reads wait for, */
     uint64_t awaited_in_hold;     /* while outlet_pace.holds is this */
     size_t counted_bytes;         /* conn_memory(), as counted in client_memory.h */

@@ -48,6 +48,15 @@ void outlet_free(struct server *s, struct buf *memory)
     workers.submit(workers.context, WORKER_READ, &r->job);
 }
 
+/* What is parked may lie behind these very replies: no client can make room by taking it. */
+static void pace_late_replies(struct server *s)
+{
+    const struct outlet_pace *pace = &s->outlet_pace;
+    if (s->shard != NULL)
+        shard_hold_late_replies(s->shard,
+                                pace->state == OUTLET_HOLDS && pace->out_bytes > OUTLET_BYTES_MAX);
+}
+
 static void set_pace(struct server *s, enum outlet_state state)
 {
     s->outlet_pace.state = state;
@@ -55,6 +64,7 @@ static void set_pace(struct server *s, enum outlet_state state)
     s->outlet_pace.since_us = s->now_us;
     if (s->shard != NULL)
         shard_hold_large_reads(s->shard, state == OUTLET_HOLDS);
+    pace_late_replies(s);
 }
 
 /* The part of sent that is of the connection's first backlog in this hold. Pushes and small replies
@@ -80,6 +90,9 @@ static void note_pace(struct conn *c, size_t size, size_t sent)
     struct outlet_pace *pace = &s->outlet_pace;
     pace->bytes += MIN(size, OUTLET_BYTES_MAX);
     pace->bytes -= MIN(c->unsent_bytes, OUTLET_BYTES_MAX);
+    pace->out_bytes -= c->paced_out_bytes;
+    c->paced_out_bytes = MIN(MIN(size, c->out.capacity), OUTLET_BYTES_MAX);
+    pace->out_bytes += c->paced_out_bytes;
     if (pace->bytes <= OUTLET_BYTES_PACED) {
         if (pace->state != OUTLET_FREE)
             set_pace(s, OUTLET_FREE);
@@ -90,6 +103,8 @@ static void note_pace(struct conn *c, size_t size, size_t sent)
     if (pace->state == OUTLET_FREE ||
         (pace->state == OUTLET_HOLDS && pace->sent_bytes >= PACE_BYTES))
         set_pace(s, OUTLET_HOLDS);
+    else
+        pace_late_replies(s);
 }
 
 void outlet_note(struct conn *c, size_t sent)

@@ -10,7 +10,8 @@
  *
  * So that clients who do read are not closed, replies are made at the pace at which they leave:
  * above OUTLET_BYTES_PACED, large reads and late replies wait (shard_hold_large_reads). They do not
- * wait for clients that take next to nothing: then the pace is given up until there is room. */
+ * wait for clients that take next to nothing: then the pace is given up until there is room.
+ * Late replies wait only while more than OUTLET_BYTES_MAX can leave without them. */
 
 #ifndef SERVER_OUTLET_H
 #define SERVER_OUTLET_H
@@ -30,6 +31,7 @@ enum outlet_state { OUTLET_FREE, OUTLET_HOLDS, OUTLET_GIVEN_UP };
 struct outlet_pace {
     enum outlet_state state;
     uint64_t bytes;      /* against OUTLET_BYTES_PACED */
+    uint64_t out_bytes;  /* of them: not parked behind a reply that is still to come */
     uint64_t holds;      /* times that it was exceeded */
     uint64_t sent_bytes; /* of the backlogs that reads wait for, */
     uint64_t since_us;   /* since then */

@@ -309,6 +309,7 @@ static void shard_turns(struct sim *s, struct sim_event *event)
     shard_note_load(n->shard, s->options.seed % 4 == 1);
     const bool holds_reads = s->options.seed % 8 == 2 && sim_random(s, 2) == 0;
     shard_hold_large_reads(n->shard, holds_reads);
+    shard_hold_late_replies(n->shard, holds_reads);
     SIM_RUN_NODE(s, n, next = shard_turn(n->shard));
     if (!n->up)
         return;

@@ -222,6 +222,12 @@ void shard_hold_large_reads(struct shard *s, bool holds)
     fake.holds_large_reads = holds;
 }
 
+void shard_hold_late_replies(struct shard *s, bool holds)
+{
+    (void)s;
+    fake.holds_late_replies = holds;
+}
+
 bool shard_reads_pile_up(struct shard *s, const void *owner)
 {
     (void)s;

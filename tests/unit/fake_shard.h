@@ -27,7 +27,7 @@ struct fake_shard {
     bool is_current;
     uint32_t missing_rows;  /* of each request */
     bool walks_sleep;
-    bool holds_large_reads;
+    bool holds_large_reads, holds_late_replies;
     bool prepares;          /* what shard_prepare() says */
     struct write_source writer;   /* that it was last asked for, */
     unsigned prepare_count; /* and how often */

@@ -339,6 +339,33 @@ static void large_reads_wait_for_clients_that_read_but_not_for_others(void **sta
     close(clients[1]);
 }
 
+static void late_replies_do_not_wait_for_what_is_parked_behind_them(void **state)
+{
+    struct world *w = *state;
+    struct server *s = w->server;
+    int clients[2];
+    struct conn *const c[] = {w->conn, connect_one(s, &clients[0]), connect_one(s, &clients[1])};
+    for (size_t i = 0; i < ARRAY_COUNT(c); i++)
+        hold_memory(c[i], 200 << 20, 0);
+    assert_true(fake.holds_large_reads);
+    assert_false(fake.holds_late_replies);
+    for (size_t i = 0; i < 2; i++) { /* their late replies have come */
+        buf_reserve(&c[i]->out, 200 << 20);
+        hold_memory(c[i], 0, 0);
+    }
+    assert_true(fake.holds_late_replies);
+    s->now_us += 2500000;
+    outlet_turn(s);
+    assert_false(fake.holds_late_replies); /* nor for clients that take nothing */
+    for (size_t i = 0; i < ARRAY_COUNT(c); i++) {
+        buf_clear(&c[i]->out);
+        hold_memory(c[i], 0, 0);
+    }
+    assert_int_equal(s->outlet_pace.out_bytes, 0);
+    close(clients[0]);
+    close(clients[1]);
+}
+
 static void the_limit_of_all_clients_holds_between_the_replies_of_an_entry(void **state)
 {
     static char reply[32 * SHARD_SMALL_REPLY];
@@ -403,6 +430,7 @@ int main(void)
         TEST(a_client_is_read_again_when_the_replies_of_others_have_gone),
         TEST(who_has_read_while_the_loop_stood_still_stays),
         TEST(large_reads_wait_for_clients_that_read_but_not_for_others),
+        TEST(late_replies_do_not_wait_for_what_is_parked_behind_them),
         TEST(the_limit_of_all_clients_holds_between_the_replies_of_an_entry),
         TEST(a_backlog_that_is_filled_again_keeps_no_large_read_waiting),
     };

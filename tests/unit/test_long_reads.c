@@ -184,7 +184,7 @@ static void late_replies_wait_for_room_unless_the_node_stops(void **state)
     static struct sw_request r[CLIENTS];
     struct sw_world w;
     begin(&w);
-    shard_hold_large_reads(w.shard, true);
+    shard_hold_late_replies(w.shard, true);
     for (int i = 0; i < CLIENTS; i++) {
         r[i].slot.owner = &r[i];
         sw_ride(&w, &r[i], "GET a");
@@ -193,9 +193,9 @@ static void late_replies_wait_for_room_unless_the_node_stops(void **state)
     fetched_rows(&w);
     assert_int_equal(w.shard->long_count, CLIENTS);
     assert_true(w.next_due_us > w.now_us);
-    shard_hold_large_reads(w.shard, false);
+    shard_hold_late_replies(w.shard, false);
     turns(&w);
-    shard_hold_large_reads(w.shard, true);
+    shard_hold_late_replies(w.shard, true);
     shard_forget(w.shard, &r[ROOM].slot);
     fetched_rows(&w);
     for (int i = 0; i < CLIENTS; i++)
