@@ -18,8 +18,9 @@ static bool append_parts(char place[static DISK_PATH_MAX], const char *parts)
         const struct bytes name = bytes_of(at, strcspn(at, "/"));
         at += name.size;
         if (bytes_equal(name, BYTES(".."))) {
-            while (size > 0 && place[--size] != '/')
-                continue;
+            while (size > 0 && place[size - 1] != '/')
+                size--;
+            size -= size > 0;
         } else if (!bytes_equal(name, BYTES("."))) {
             if (size + 1 + name.size >= DISK_PATH_MAX)
                 return false;
@@ -28,16 +29,18 @@ static bool append_parts(char place[static DISK_PATH_MAX], const char *parts)
             size += name.size;
         }
     }
-    strcpy(place + size, size == 0 ? "/" : "");
+    if (size == 0)
+        place[size++] = '/';
+    place[size] = '\0';
     return true;
 }
 
 bool place_of(struct disk *disk, const char *path, char place[static DISK_PATH_MAX])
 {
     char there[DISK_PATH_MAX];
-    if (strlen(path) >= sizeof(there))
+    if ((size_t)snprintf(there, sizeof(there), "%s", path) >= sizeof(there))
         return false;
-    disk_trim_slashes(strcpy(there, path));
+    disk_trim_slashes(there);
     for (size_t size = strlen(there);;) {
         there[size] = '\0';
         const char *named = size > 0 ? there : *path == '/' ? "/" : ".";

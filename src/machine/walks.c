@@ -73,8 +73,8 @@ bool machine_walks_far(struct machine *m, const struct request *r)
     struct request command = request_without_client(r);
     bool is_far = r->kind == REQ_COMMAND && command_walks_far(m, &command);
     for (uint32_t i = 1; r->kind == REQ_EXEC && i < r->arg_count && !is_far; i++)
-        is_far = exec_decode_command(r->args[i], &m->arena, &command) &&
-                 command_walks_far(m, &command);
+        is_far =
+            exec_decode_command(r->args[i], &m->arena, &command) && command_walks_far(m, &command);
     arena_reset(&m->arena);
     return is_far;
 }

@@ -27,7 +27,7 @@ static const struct {
 };
 
 struct long_job {
-    struct queue_node node; /* of shard.long_reads */
+    struct queue_node node;      /* of shard.long_reads */
     struct queue_node line_node; /* of shard.paced */
     struct job job;
     struct shard *shard;

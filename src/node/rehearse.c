@@ -90,13 +90,9 @@ static void job_free(struct rehearsal_job *j)
     free(j);
 }
 
-/* NULL: it is no far walk. */
-static uint64_t *far_walk_us(struct shard *s, const struct rehearsal *r)
+static uint64_t *far_walk_us(struct rehearsals *all, struct bytes key)
 {
-    struct bytes name;
-    return rehearsal_far_key(r, &name)
-               ? &s->rehearsals.far_walk_us[crc32c(0, name) % FAR_KEY_GROUPS]
-               : NULL;
+    return &all->far_walk_us[crc32c(0, key) % FAR_KEY_GROUPS];
 }
 
 static void done(struct job *job)
@@ -109,9 +105,9 @@ static void done(struct job *job)
     else if (all->probe_us != 0)
         all->probe_us = MIN(all->probe_us + PROBE_PAUSE * MAX(j->took_us, RUN_MIN_US),
                             j->shard->now_us + PROBE_PAUSE * RUN_MAX_US);
-    uint64_t *next_us = far_walk_us(j->shard, j->rehearsal);
-    if (next_us != NULL && j->slept_us == 0)
-        *next_us = j->shard->now_us + FAR_PAUSE * MAX(j->took_us, RUN_MIN_US);
+    struct bytes key;
+    if (rehearsal_far_key(j->rehearsal, &key) && j->slept_us == 0)
+        *far_walk_us(all, key) = j->shard->now_us + FAR_PAUSE * MAX(j->took_us, RUN_MIN_US);
     machine_rehearsed(j->shard->machine, j->rehearsal);
     fetch_arrived(j->shard, j->awaited);
     job_free(j);
@@ -138,8 +134,8 @@ static bool begin(void *context, struct rehearsal *rehearsal)
 {
     const struct walk_search *search = context;
     struct shard *s = search->shard;
-    const uint64_t *next_us = far_walk_us(s, rehearsal);
-    if (next_us != NULL && s->now_us < *next_us) {
+    struct bytes key;
+    if (rehearsal_far_key(rehearsal, &key) && s->now_us < *far_walk_us(&s->rehearsals, key)) {
         rehearsal_free(rehearsal);
         return true;
     }

@@ -202,8 +202,10 @@ enum status config_check_paths(struct config *c, struct error *e)
                                         {"tls-ca-cert-dir", c->tls.ca_dir},
                                         {"tls-dh-params-file", c->tls.dh_file}};
     if (*c->dbfilename == '\0' || strchr(c->dbfilename, '/') != NULL || is_taken(c->dbfilename))
-        return fail(e, STATUS_INVALID, "dbfilename '%s' must be the name of a file of its own in "
-                                       "dir, such as dump.rdb", c->dbfilename);
+        return fail(e, STATUS_INVALID,
+                    "dbfilename '%s' must be the name of a file of its own in "
+                    "dir, such as dump.rdb",
+                    c->dbfilename);
     enum status status = check_stores(c, e);
     for (size_t i = 0; status == STATUS_OK && i < ARRAY_COUNT(outputs); i++)
         status = check_output(c, outputs[i], e);

@@ -282,8 +282,14 @@ static void a_far_walk_bears_any_key_and_any_arguments(void **state)
 {
     (void)state;
     static const char *const names[] = {"l", "z", "a", "t", "small", "packed", "few", "none"};
-    static const char *const words[] = {"0", "-1", "", "+", "(nan", "-9223372036854775808",
-                                        "9223372036854775807", "18446744073709551614"};
+    static const char *const words[] = {"0",
+                                        "-1",
+                                        "",
+                                        "+",
+                                        "(nan",
+                                        "-9223372036854775808",
+                                        "9223372036854775807",
+                                        "18446744073709551614"};
     struct sw_world w;
     begin(&w);
     write_now(&w, "EXISTS t packed few none");
