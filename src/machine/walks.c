@@ -49,13 +49,16 @@ static bool goes_far(struct machine *m, const struct command *command, const str
 {
     static const struct missing_rows missing = {.tell = tell_nobody};
     struct object o;
-    struct exec x;
     if (!object_probe_begin(m->keyspace, r->db, r->args[1], &missing, &o))
         return false;
-    exec_begin(m, &x, r);
-    x.command = command;
-    x.reply = (struct reply){0};
-    const bool is_far = o.size_bytes >= FAR_KEY_BYTES && command->far_walk->is_likely(&x, &o);
+    bool is_far = o.size_bytes >= FAR_KEY_BYTES;
+    if (is_far) {
+        struct exec x;
+        exec_begin(m, &x, r);
+        x.command = command;
+        x.reply = (struct reply){0};
+        is_far = command->far_walk->is_likely(&x, &o);
+    }
     object_probe_end(&o);
     return is_far;
 }
