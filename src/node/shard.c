@@ -464,6 +464,7 @@ void shard_status(const struct shard *s, struct shard_status *status)
         .voters = s->voters,
         .is_alone = s->voters == 1,
         .is_behind = s->backlog.is_behind,
+        .is_stalled = s->stalled,
         .is_relay_jammed = s->relay.is_jammed,
         .service = s->service,
         .level = machine_level(s->machine),

@@ -268,6 +268,7 @@ struct shard_status {
     uint32_t voters; /* of the configuration in force */
     bool is_alone;   /* there is no other voter */
     bool is_behind;  /* reads are refused (backlog.c) */
+    bool is_stalled; /* a request's time was over, and none was done since */
     bool is_relay_jammed; /* a link is slower than what is published here (relay_peers.c) */
     uint64_t ended_in; /* the entry in which the last start ended, until it is ready; 0 = none */
     bool ready; /* what the first leader it knew had committed at contact is applied */

@@ -70,6 +70,7 @@ struct slot {
     uint64_t begun;          /* ticks */
     size_t request_bytes;
     size_t parked_bytes;     /* of reply, as counted in its connection */
+    uint64_t forecast_bytes; /* of its reply, as counted in forecast.h */
     size_t reply_from;       /* where its reply begins in slot_out() */
     uint8_t kind, flight, protocol;
     bool is_done, is_silent;

@@ -200,6 +200,8 @@ enum dispatch dispatch_route(struct incoming *in, const struct request *request,
     if (route == route_read && shard_reads_pile_up(in->conn->server->shard, in->conn))
         return DISPATCH_LATER;
     struct slot *slot = dispatch_slot(in);
+    slot->forecast_bytes = in->forecast_bytes;
+    in->conn->server->forecast.bytes += in->forecast_bytes;
     if (route(slot, request))
         return DISPATCH_TAKEN;
     slot_pop(slot);
@@ -217,6 +219,14 @@ static bool is_prepared(const struct incoming *in, const struct request *request
     if (shard_prepare(c->server->shard, request, &by))
         c->preparing = PREPARING_WAITS;
     return c->preparing == PREPARING_NOT;
+}
+
+static bool has_room_for_reply(struct incoming *in)
+{
+    if (in->arg_count < in->info->returns_from)
+        return true;
+    in->forecast_bytes = forecast_of(in);
+    return in->forecast_bytes == 0 || forecast_has_room(in->conn->server);
 }
 
 static enum dispatch dispatch_read(struct incoming *in, struct request *request)
@@ -249,6 +259,8 @@ static enum dispatch add_to_log(struct incoming *in, const struct request *reque
         write_window_narrow(&c->write_window);
     if (write_window_is_full(&c->write_window, c->writes_in_flight) || !is_prepared(in, request))
         return DISPATCH_LATER;
+    if (!has_room_for_reply(in))
+        return dispatch_no_room(in, LINE_OF_LARGE_REPLIES);
     if (c->server->hold_count > 0 && !shard_has_room(c->server->shard))
         return dispatch_no_room(in, LINE_OF_WRITERS); /* the held reads do not ride then */
     release_holds(c, route_write);
@@ -606,6 +618,8 @@ static enum dispatch dispatch_script(struct incoming *in)
     }
     if (!shard_has_room(s->shard)) /* a script that moves to the log does not ask for room */
         return dispatch_no_room(in, LINE_OF_WRITERS);
+    if (!has_room_for_reply(in))
+        return dispatch_no_room(in, LINE_OF_LARGE_REPLIES);
     return dispatch_route(in, &request, route_read);
 }
 

@@ -26,9 +26,12 @@ struct conn *lines_next(const struct server *s)
 {
     struct queue_node *reader = queue_first(&s->lines[LINE_OF_READERS]);
     struct queue_node *writer = queue_first(&s->lines[LINE_OF_WRITERS]);
+    struct queue_node *large = queue_first(&s->lines[LINE_OF_LARGE_REPLIES]);
     if (reader != NULL && shard_has_read_room(s->shard))
         return container_of(reader, struct conn, line_node);
     if (writer != NULL && shard_has_room(s->shard))
         return container_of(writer, struct conn, line_node);
+    if (large != NULL && forecast_has_room(s))
+        return container_of(large, struct conn, line_node);
     return NULL;
 }

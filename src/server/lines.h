@@ -1,8 +1,8 @@
-/* lines.h -- connections that found no room in the shard go on in the order in which they came.
+/* lines.h -- connections that found no room go on in the order in which they came.
  *
- * Room is made in the shard's turn, and the lines are served before any other connection, so
- * only route_control() gets past them. Who uses the room up and has more to send stands at the end
- * again. */
+ * Room is made in the shard's turn, for large replies (forecast.h) also as others are sent. The
+ * lines are served before any other connection, so only route_control() gets past them. Who uses
+ * the room up and has more to send stands at the end again. */
 
 #ifndef SERVER_LINES_H
 #define SERVER_LINES_H
@@ -12,7 +12,7 @@
 struct conn;
 struct server;
 
-enum line { LINE_OF_READERS, LINE_OF_WRITERS, LINE_COUNT };
+enum line { LINE_OF_READERS, LINE_OF_WRITERS, LINE_OF_LARGE_REPLIES, LINE_COUNT };
 
 /* c keeps its place if it stands in this line already. */
 void lines_join(struct conn *c, enum line line);

@@ -54,6 +54,12 @@ static void drop_pushes(struct slot *slot)
         slot->conn->pushed = NULL;
 }
 
+static void drop_forecast(struct slot *slot)
+{
+    slot->conn->server->forecast.bytes -= slot->forecast_bytes;
+    slot->forecast_bytes = 0;
+}
+
 static void slot_release(struct slot *slot)
 {
     struct server *s = slot->conn->server;
@@ -61,6 +67,7 @@ static void slot_release(struct slot *slot)
     CHECK(slot->pending == NULL);
     slot->conn->parked_bytes -= slot->parked_bytes;
     slot->parked_bytes = 0;
+    drop_forecast(slot);
     if (slot->conn->replying == slot)
         slot->conn->replying = NULL;
     if (slot->pushes.size > 0)
@@ -177,6 +184,7 @@ void slot_make_late(struct slot *slot)
 {
     struct conn *c = slot->conn;
     slot->is_late = true;
+    drop_forecast(slot); /* the shard paces it */
     c->replying = NULL;
     if (slot->flight == FLIGHT_WRITE) {
         slot->flight = FLIGHT_READ;
@@ -194,6 +202,7 @@ void slot_block(struct slot *slot)
     CHECK(slot == c->first); /* all before it are answered, none behind it is taken */
     CHECK(slot == c->last);
     c->blocked = slot;
+    drop_forecast(slot); /* it may wait for ever */
     slots_release_pushes(c);
     conn_watch_end(c, true);
     conn_make_ready(c); /* to be read again, see read_ahead() */

@@ -25,6 +25,7 @@
 #include "server/conn.h"
 #include "server/descriptors.h"
 #include "server/follow.h"
+#include "server/forecast.h"
 #include "server/guesses.h"
 #include "server/hot_keys.h"
 #include "server/http_book.h"
@@ -136,6 +137,7 @@ struct server {
     } process_memory;
     uint64_t unsent_bytes;       /* memory of all connections' replies (outlet.h) */
     struct outlet_pace outlet_pace;
+    struct forecast forecast;
     struct conn *conns_by_id[CONNS_BY_ID];
     uint64_t conn_count;
     uint32_t next_conn; /* the lower half of a client id; it wraps */

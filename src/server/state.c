@@ -19,6 +19,7 @@ void server_init(struct server *s)
     for (int line = 0; line < LINE_COUNT; line++)
         queue_init(&s->lines[line]);
     intake_init(&s->intake);
+    forecast_init(&s->forecast);
     queue_init(&s->dead);
     queue_init(&s->leaving);
     queue_init(&s->monitors);

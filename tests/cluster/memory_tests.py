@@ -206,6 +206,26 @@ def a_crowd_that_reads_gets_its_large_replies_in_bounded_memory():
         cluster.check_logs()
 
 
+def pipelines_of_writes_that_return_large_values_are_slowed_and_not_closed():
+    """2 GB each time, from a node that has made no large reply before."""
+    count, depth, value = 50, 13, os.urandom(3 << 20)
+    bulk = len(b"$%d\r\n\r\n" % len(value)) + len(value)
+    script = b"EVAL \"redis.call('incr', 'n') return redis.call('get', KEYS[1])\" 1 string\r\n"
+    with Cluster(1, namespaces=False) as cluster:
+        node = cluster.nodes[0]
+        cluster.form()
+        assert node.call("SET", "string", value) == b"OK"
+        for request in (b"GETEX string\r\n", script):
+            crowd = [socket.create_connection(node.address) for _ in range(count)]
+            for s in crowd:
+                s.sendall(request * depth)
+            assert node.call("SET", "small", "x") == b"OK"  # behind all of them that is in the log
+            assert count_whole_replies(crowd, depth * bulk) == count, request
+            for s in crowd:
+                s.close()
+        cluster.check_logs()
+
+
 def clients_that_stop_in_the_middle_of_large_requests_hold_nobody_up_for_long():
     """Each of them holds its share of what may be unfinished; when that is used up, the oldest are closed."""
     with Cluster(1, namespaces=False, options=("--cache-size", "64mb")) as cluster:
@@ -437,6 +457,7 @@ TESTS = [
     much_offered_without_a_majority_takes_bounded_memory_and_time,
     clients_that_do_not_read_their_replies_take_bounded_memory,
     a_crowd_that_reads_gets_its_large_replies_in_bounded_memory,
+    pipelines_of_writes_that_return_large_values_are_slowed_and_not_closed,
     clients_that_stop_in_the_middle_of_large_requests_hold_nobody_up_for_long,
     a_flush_that_never_ends_is_said_to_clients_after_a_while,
     a_node_that_the_system_kills_for_its_memory_comes_back,

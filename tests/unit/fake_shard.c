@@ -45,13 +45,18 @@ void fake_close(void)
 
 uint64_t fake_put(const char *key)
 {
+    return fake_put_value(key, BYTES("value"));
+}
+
+uint64_t fake_put_value(const char *key, struct bytes value)
+{
     struct object o;
     keyspace_entry_begin(fake.keyspace, next_index++, 1, 1000);
     keyspace_request_begin(fake.keyspace, 1);
     const uint64_t stamp = keyspace_stamp(fake.keyspace);
     if (!object_open(fake.keyspace, 0, bytes_from_string(key), &o))
         object_create(&o, TYPE_STRING, ENCODING_RAW);
-    object_set_string(&o, BYTES("value"));
+    object_set_string(&o, value);
     object_save(&o);
     object_close(&o);
     keyspace_entry_end(fake.keyspace);

@@ -339,6 +339,98 @@ static void large_reads_wait_for_clients_that_read_but_not_for_others(void **sta
     close(clients[1]);
 }
 
+#define LARGE_BYTES ((size_t)4 << 20)
+#define LARGE_AT_ONCE (FORECAST_BYTES_MAX / LARGE_BYTES)
+
+static void put_large(void)
+{
+    static const uint8_t value[LARGE_BYTES];
+    fake_put_value("large", bytes_of(value, sizeof(value)));
+}
+
+static void ask_often(struct world *w, int client, const char *text, size_t times)
+{
+    for (size_t i = 0; i < times; i++)
+        ask(w, client, text);
+}
+
+static void writes_with_large_replies_take_turns_and_others_pass(void **state)
+{
+    struct world *w = *state;
+    int clients[2];
+    connect_one(w->server, &clients[0]);
+    connect_one(w->server, &clients[1]);
+    put_large();
+    fake_put("small");
+    ask_often(w, w->client, "GETEX large\r\n", LARGE_AT_ONCE + 2);
+    ask(w, clients[0], "SET large 0 NX GET\r\n");
+    assert_int_equal(fake.count, LARGE_AT_ONCE);
+    ask(w, clients[1], "GETEX small\r\nSET large 1 EX 9\r\nMULTI\r\nGETDEL large\r\nEXEC\r\n");
+    assert_int_equal(fake.count, LARGE_AT_ONCE + 2);
+    for (size_t i = 0; i < 4; i++) {
+        fake_answer(w->server, i, "$-1\r\n");
+        turn(w);
+        assert_int_equal(fake.count, LARGE_AT_ONCE + 3 + i);
+    }
+    assert_string_equal(fake_words(LARGE_AT_ONCE + 3), "SET large 0 NX GET ");
+    assert_int_equal(fake.calls[LARGE_AT_ONCE + 4].kind, REQ_EXEC);
+    conns_close(w->server);
+    assert_int_equal(w->server->forecast.bytes, 0);
+    close(clients[0]);
+    close(clients[1]);
+}
+
+static void writes_with_large_replies_wait_as_large_reads_do(void **state)
+{
+    struct world *w = *state;
+    int clients[3];
+    put_large();
+    for (size_t i = 0; i < ARRAY_COUNT(clients); i++)
+        hold_memory(connect_one(w->server, &clients[i]), 200 << 20, 0);
+    ask(w, w->client, "GETEX large\r\n");
+    assert_int_equal(fake.count, 0);
+    w->server->now_us += 2500000;
+    turn(w);
+    turn(w);
+    assert_int_equal(fake.count, 1);
+    for (size_t i = 0; i < ARRAY_COUNT(clients); i++)
+        close(clients[i]);
+}
+
+static void writes_with_large_replies_wait_for_no_timeouts_of_others(void **state)
+{
+    struct world *w = *state;
+    put_large();
+    ask_often(w, w->client, "GETEX large\r\n", 2 * LARGE_AT_ONCE);
+    w->server->status.is_stalled = true;
+    turn(w);
+    turn(w);
+    assert_int_equal(fake.count, 2 * LARGE_AT_ONCE);
+}
+
+static void a_write_that_blocks_keeps_no_room_for_its_reply(void **state)
+{
+    struct world *w = *state;
+    put_large();
+    ask(w, w->client, "BLPOP large 0\r\n");
+    assert_int_equal(w->server->forecast.bytes, LARGE_BYTES);
+    server_shard_host.waits(w->server, fake.calls[0].slot);
+    assert_int_equal(w->server->forecast.bytes, 0);
+}
+
+static void the_forecast_for_scripts_follows_their_replies(void **state)
+{
+    struct world *w = *state;
+    put_large();
+    ask(w, w->client, "MULTI\r\nGETEX large\r\nEXEC\r\n"); /* the fake runs no script */
+    const struct slot *slot = w->conn->last;
+    for (int i = 0; i < 16; i++)
+        forecast_learn(slot, 4);
+    assert_int_equal(w->server->forecast.script_bytes_max, SHARD_SMALL_REPLY);
+    forecast_learn(slot, LARGE_BYTES);
+    assert_int_equal(w->server->forecast.script_bytes_max, LARGE_BYTES);
+}
+
 static void late_replies_do_not_wait_for_what_is_parked_behind_them(void **state)
 {
     struct world *w = *state;
@@ -430,6 +522,11 @@ int main(void)
         TEST(a_client_is_read_again_when_the_replies_of_others_have_gone),
         TEST(who_has_read_while_the_loop_stood_still_stays),
         TEST(large_reads_wait_for_clients_that_read_but_not_for_others),
+        TEST(writes_with_large_replies_take_turns_and_others_pass),
+        TEST(writes_with_large_replies_wait_as_large_reads_do),
+        TEST(writes_with_large_replies_wait_for_no_timeouts_of_others),
+        TEST(a_write_that_blocks_keeps_no_room_for_its_reply),
+        TEST(the_forecast_for_scripts_follows_their_replies),
         TEST(late_replies_do_not_wait_for_what_is_parked_behind_them),
         TEST(the_limit_of_all_clients_holds_between_the_replies_of_an_entry),
         TEST(a_backlog_that_is_filled_again_keeps_no_large_read_waiting),
