@@ -221,14 +221,6 @@ static bool is_prepared(const struct incoming *in, const struct request *request
     return c->preparing == PREPARING_NOT;
 }
 
-static bool has_room_for_reply(struct incoming *in)
-{
-    if (in->arg_count < in->info->returns_from)
-        return true;
-    in->forecast_bytes = forecast_of(in);
-    return in->forecast_bytes == 0 || forecast_has_room(in->conn->server);
-}
-
 static enum dispatch dispatch_read(struct incoming *in, struct request *request)
 {
     struct conn *c = in->conn;
@@ -259,7 +251,7 @@ static enum dispatch add_to_log(struct incoming *in, const struct request *reque
         write_window_narrow(&c->write_window);
     if (write_window_is_full(&c->write_window, c->writes_in_flight) || !is_prepared(in, request))
         return DISPATCH_LATER;
-    if (!has_room_for_reply(in))
+    if (!forecast_admits(in))
         return dispatch_no_room(in, LINE_OF_LARGE_REPLIES);
     if (c->server->hold_count > 0 && !shard_has_room(c->server->shard))
         return dispatch_no_room(in, LINE_OF_WRITERS); /* the held reads do not ride then */
@@ -618,7 +610,7 @@ static enum dispatch dispatch_script(struct incoming *in)
     }
     if (!shard_has_room(s->shard)) /* a script that moves to the log does not ask for room */
         return dispatch_no_room(in, LINE_OF_WRITERS);
-    if (!has_room_for_reply(in))
+    if (!forecast_admits(in))
         return dispatch_no_room(in, LINE_OF_LARGE_REPLIES);
     return dispatch_route(in, &request, route_read);
 }

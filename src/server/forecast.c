@@ -99,7 +99,7 @@ static uint64_t of_script(const struct incoming *in, uint32_t first)
     return MIN(bytes, in->conn->server->forecast.script_bytes_max);
 }
 
-uint64_t forecast_of(const struct incoming *in)
+static uint64_t of_returner(const struct incoming *in)
 {
     const uint32_t key = in->info->returned_key, last = in->arg_count - 1;
     if (in->info->op == OP_EXEC)
@@ -116,11 +116,22 @@ uint64_t forecast_of(const struct incoming *in)
     }
 }
 
+uint64_t forecast_of(const struct incoming *in)
+{
+    return in->arg_count < in->info->returns_from ? 0 : of_returner(in);
+}
+
 /* Without a majority each would wait for the timeouts of all before it. */
 bool forecast_has_room(const struct server *s)
 {
     return s->outlet_pace.state != OUTLET_HOLDS &&
            (s->forecast.bytes < FORECAST_BYTES_MAX || s->status.is_stalled);
+}
+
+bool forecast_admits(struct incoming *in)
+{
+    in->forecast_bytes = forecast_of(in);
+    return in->forecast_bytes == 0 || forecast_has_room(in->conn->server);
 }
 
 /* Scripts that set bits in a large string would otherwise go one at a time. */

@@ -28,9 +28,11 @@ void forecast_init(struct forecast *f);
 /* Sets what info says of the values that its command returns. */
 void forecast_describe(struct command_info *info);
 
-/* Of a command with at least returns_from arguments. 0: small, or not known. */
+/* 0: small, or not known. */
 uint64_t forecast_of(const struct incoming *in);
 bool forecast_has_room(const struct server *s);
+/* Notes the forecast in the request, for its slot. false: it has to wait. */
+bool forecast_admits(struct incoming *in);
 /* A slot that has a forecast was answered, without an error. */
 void forecast_learn(const struct slot *slot, size_t reply_bytes);
 

@@ -46,8 +46,7 @@ enum dispatch multi_queue(struct incoming *in)
         return dispatch_reject(in,
                                "ERR a transaction may have 1048576 commands that take 1 GiB, not "
                                "more; it is discarded");
-    if (in->arg_count >= in->info->returns_from)
-        session->forecast_bytes += forecast_of(in);
+    session->forecast_bytes += forecast_of(in);
     if (dispatch_makes_exec_a_barrier(in)) {
         session->runs_alone = true;
         session->changes_connection |= may_change_connection(in);

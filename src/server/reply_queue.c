@@ -227,6 +227,7 @@ void slot_complete(struct slot *slot)
     struct conn *c = slot->conn;
     CHECK(!slot->is_done);
     slot->is_done = true;
+    drop_forecast(slot); /* the outlet counts the reply, however long it is parked */
     if (c->replying == slot)
         c->replying = NULL;
     if (slot != c->first)

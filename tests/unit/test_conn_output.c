@@ -418,6 +418,17 @@ static void a_write_that_blocks_keeps_no_room_for_its_reply(void **state)
     assert_int_equal(w->server->forecast.bytes, 0);
 }
 
+static void a_parked_reply_keeps_no_room_for_itself(void **state)
+{
+    struct world *w = *state;
+    put_large();
+    ask(w, w->client, "SET a 1\r\nGETEX large\r\n");
+    assert_int_equal(w->server->forecast.bytes, LARGE_BYTES);
+    fake_answer(w->server, 1, "$-1\r\n");
+    assert_int_equal(w->conn->slot_count, 2);
+    assert_int_equal(w->server->forecast.bytes, 0);
+}
+
 static void the_forecast_for_scripts_follows_their_replies(void **state)
 {
     struct world *w = *state;
@@ -526,6 +537,7 @@ int main(void)
         TEST(writes_with_large_replies_wait_as_large_reads_do),
         TEST(writes_with_large_replies_wait_for_no_timeouts_of_others),
         TEST(a_write_that_blocks_keeps_no_room_for_its_reply),
+        TEST(a_parked_reply_keeps_no_room_for_itself),
         TEST(the_forecast_for_scripts_follows_their_replies),
         TEST(late_replies_do_not_wait_for_what_is_parked_behind_them),
         TEST(the_limit_of_all_clients_holds_between_the_replies_of_an_entry),
