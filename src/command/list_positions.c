@@ -315,22 +315,50 @@ void list_drop_nth(const struct exec *x, struct object *list, enum list_end end,
                 end == LIST_LEFT ? FORWARD : BACKWARD, count - 1);
 }
 
+/* Of a regular list: *edge passes up to count elements, as long as memory has their rows. A walk
+ * would read flushed ones from the store again. Returns how many, charged as steps. */
+static uint64_t pass_in_memory(struct object *list, enum list_end end, uint64_t *edge,
+                               uint64_t count, uint64_t *bytes)
+{
+    const uint64_t step = end == LIST_LEFT ? LIST_STEP : -LIST_STEP;
+    uint8_t key[sizeof(uint64_t)];
+    struct bytes value;
+    uint64_t passed = 0;
+    for (; passed < count; passed++, *edge += step) {
+        if (passed % OBJECT_RUN_MAX == 0) {
+            for (uint64_t i = 0; i < OBJECT_RUN_MAX; i++) {
+                put_be64(key, *edge + i * step);
+                object_ask(list, SPACE_ELEMENT, bytes_of(key, sizeof(key)));
+            }
+            object_bring(list);
+        }
+        put_be64(key, *edge);
+        if (!object_recall(list, SPACE_ELEMENT, bytes_of(key, sizeof(key)), &value))
+            break;
+        *bytes += value.size;
+    }
+    keyspace_touch(list->keyspace, passed);
+    return passed;
+}
+
 /* The walk is for the sizes of the elements, and for the fences of a list with holes. */
 static void drop_span(const struct exec *x, struct object *list, enum list_end end, uint64_t count)
 {
     struct ends e = ends_of(list);
     struct object_cursor cursor;
     struct bytes value;
-    uint8_t first[sizeof(uint64_t)], last[sizeof(uint64_t)];
+    uint8_t first[sizeof(uint64_t)], last[sizeof(uint64_t)], from[sizeof(uint64_t)];
     struct object_span span = {SPACE_ELEMENT, bytes_of(first, sizeof(first)),
                                bytes_of(last, sizeof(last)), count, count * sizeof(first)};
     uint64_t *edge = end == LIST_LEFT ? &e.first : &e.last;
     put_be64(first, e.first);
     put_be64(last, e.last);
-    object_seek(list, &cursor, SPACE_ELEMENT, end == LIST_LEFT ? span.first : span.last,
+    const uint64_t passed = e.regular ? pass_in_memory(list, end, edge, count, &span.bytes) : 0;
+    put_be64(from, *edge);
+    object_seek(list, &cursor, SPACE_ELEMENT, bytes_of(from, sizeof(from)),
                 end == LIST_LEFT ? FORWARD : BACKWARD);
     bool is_there = list_next(&cursor, edge, &value);
-    for (uint64_t i = 0; i < count && is_there; i++) {
+    for (uint64_t i = passed; i < count && is_there; i++) {
         const uint64_t dropped = *edge;
         span.bytes += value.size;
         is_there = list_next(&cursor, edge, &value);

@@ -10,6 +10,12 @@ bool object_takes_span(const struct object *o, uint64_t count)
     return o->keyspace->deletes_spans && !object_is_packed(o) && count >= OBJECT_SPAN_MIN;
 }
 
+bool object_recall(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value)
+{
+    CHECK(!object_is_packed(o));
+    return cache_peek(o->keyspace->cache, rows_key(o, space, subkey), value);
+}
+
 static void append_row_key(struct buf *key, const struct object *o, uint8_t space,
                            struct bytes subkey)
 {

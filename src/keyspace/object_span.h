@@ -20,6 +20,9 @@ struct object_span {
 /* Whether count elements of o may be deleted by the functions below. */
 bool object_takes_span(const struct object *o, uint64_t count);
 
+/* For a span's bytes: an element, if memory has its row. false: the store may. Not charged. */
+bool object_recall(struct object *o, uint8_t space, struct bytes subkey, struct bytes *value);
+
 /* Reads nothing: the caller knows count and bytes. Not for sorted sets. */
 void object_del_span(struct object *o, const struct object_span *span);
 

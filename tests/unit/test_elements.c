@@ -8,10 +8,13 @@
 #include <string.h>
 
 #include "base/crc32c.h"
+#include "base/encode.h"
 #include "command/elements.h"
+#include "command/list.h"
 #include "command_world.h"
 #include "keyspace/cache.h"
 #include "keyspace/keyspace.h"
+#include "kv/kv.h"
 
 #define CACHE_BYTES (64 << 20)
 #define NUMBERS_MAX 6000
@@ -468,6 +471,65 @@ static void commands_on_large_objects_touch_what_they_must(void **state)
     world_close(&w);
 }
 
+static bool next_row(void *cut, struct kv_row *row)
+{
+    return cache_cut_next(cut, row);
+}
+
+static void flush(struct world *w)
+{
+    struct error e;
+    struct cache_cut *cut = cache_cut(w->cache);
+    const struct kv_ingest ingest = {.next = next_row, .context = cut};
+    assert_int_equal(kv_ingest(w->kv, &ingest, &e), STATUS_OK);
+    cache_clean(w->cache, cut);
+}
+
+struct trimmed {
+    uint64_t store_work, touched, digest;
+};
+
+/* Of a flushed list, of which memory has so many elements at each end. */
+static struct trimmed trim_flushed(int in_memory)
+{
+    struct world w;
+    world_open(&w, 0);
+    keyspace_delete_spans(w.keyspace, true);
+    add_numbers(&w, "rpush", "list", 0, 10000);
+    flush(&w);
+    cache_turn(w.cache);
+    cache_resize(w.cache, CACHE_BYTES);
+    struct object list;
+    struct bytes value;
+    object_open(w.keyspace, 0, bytes_from_string("list"), &list);
+    for (uint64_t i = 0; i < 2 * (uint64_t)in_memory; i++) {
+        uint8_t key[sizeof(uint64_t)];
+        put_be64(key, get_be64(list.fields) + (i % 2 == 0 ? i / 2 : 9999 - i / 2) * LIST_STEP);
+        assert_true(object_get(&list, SPACE_ELEMENT, bytes_of(key, sizeof(key)), &value));
+    }
+    object_close(&list);
+    const uint64_t work = cache_store_work(w.cache), touched = keyspace_touched(w.keyspace);
+    check(&w, "ltrim list 2000 -2001", "+OK\r\n");
+    const struct trimmed t = {cache_store_work(w.cache) - work,
+                              keyspace_touched(w.keyspace) - touched, keyspace_digest(w.keyspace)};
+    check(&w, "lindex list 0", "$5\r\nm2000\r\n");
+    check(&w, "lindex list -1", "$5\r\nm7999\r\n");
+    world_close(&w);
+    return t;
+}
+
+static void a_trim_reads_only_the_elements_that_memory_lacks(void **state)
+{
+    (void)state;
+    const struct trimmed walked = trim_flushed(0);
+    for (int in_memory = 500; in_memory <= 2000; in_memory += 500) {
+        const struct trimmed t = trim_flushed(in_memory);
+        assert_in_range(t.store_work, 0, 2 * (2000 - (uint64_t)in_memory) + 10);
+        assert_int_equal(t.touched, walked.touched);
+        assert_int_equal(t.digest, walked.digest);
+    }
+}
+
 /* The sets a to l by rising size, as ranges of numbers; those from i on are in rows. */
 #define MANY "l k j i a b c d e f g h"
 static const struct {
@@ -622,6 +684,7 @@ int main(void)
         cmocka_unit_test(intsets_in_rows_come_by_number),
         cmocka_unit_test(results_over_apply_rows_max_are_refused),
         cmocka_unit_test(commands_on_large_objects_touch_what_they_must),
+        cmocka_unit_test(a_trim_reads_only_the_elements_that_memory_lacks),
         cmocka_unit_test(many_sets_are_charged_as_if_each_was_asked),
         cmocka_unit_test(the_union_of_many_sets_is_charged_alike),
         cmocka_unit_test(draws_are_those_of_earlier_versions),
