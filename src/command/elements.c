@@ -13,6 +13,7 @@
 #include "command/distinct.h"
 #include "command/long_read.h"
 #include "command/room.h"
+#include "keyspace/object_run.h"
 
 #define SEEK_COST 32          /* steps of a walk */
 #define WALKED_MAX 1024       /* elements; up to here an object is always walked */
@@ -241,6 +242,16 @@ void reply_random_pairs(struct exec *x, enum type type, uint8_t space, const cha
     reply_draw(x, type, space, &d);
 }
 
+/* Prefetches their rows side by side. Long names take longer to hash than their rows to come. */
+static void bring_run(struct object *o, uint8_t space,
+                      const struct bytes names[static OBJECT_RUN_MAX])
+{
+    for (uint32_t i = 0; i < OBJECT_RUN_MAX; i++)
+        if (names[i].size <= OBJECT_RUN_BYTES / OBJECT_RUN_MAX)
+            object_ask(o, space, names[i]);
+    object_bring(o);
+}
+
 void delete_elements(struct exec *x, enum type type, uint8_t space, enum event_class event_class,
                      const char *event)
 {
@@ -248,8 +259,11 @@ void delete_elements(struct exec *x, enum type type, uint8_t space, enum event_c
     if (!open_key(x, 1, type, &o))
         return;
     int64_t count = 0;
-    for (uint32_t i = 2; i < x->arg_count && object_count(&o) > 0; i++)
+    for (uint32_t i = 2; i < x->arg_count && object_count(&o) > 0; i++) {
+        if ((i - 2) % OBJECT_RUN_MAX == 0 && x->arg_count - i >= OBJECT_RUN_MAX)
+            bring_run(&o, space, &x->args[i]);
         count += object_del(&o, space, x->args[i]);
+    }
     if (count > 0)
         changed(x, &o, event_class, event);
     object_close(&o);
