@@ -14,7 +14,6 @@
 
 #define FORECAST_BYTES_MAX ((uint64_t)64 << 20) /* take longer to send than a round of the log */
 
-struct command_info;
 struct incoming;
 struct server;
 struct slot;
@@ -25,8 +24,6 @@ struct forecast {
 };
 
 void forecast_init(struct forecast *f);
-/* Sets what info says of the values that its command returns. */
-void forecast_describe(struct command_info *info);
 
 /* 0: small, or not known. */
 uint64_t forecast_of(const struct incoming *in);

@@ -10,7 +10,8 @@ libserver_a_SOURCES = \
 	%D%/local_client.c %D%/client_ask.h %D%/client_ask.c %D%/client_filter.h %D%/client_filter.c %D%/relayed.h %D%/local_config.c \
 	%D%/local_server.c %D%/local_latency.c %D%/local_debug.c %D%/local_raft.c %D%/local_members.c %D%/local_pubsub.c \
 	%D%/pubsub.h %D%/pubsub.c %D%/pubsub_audience.c %D%/pubsub_relay.c %D%/rdb_transfer.h %D%/rdb_transfer.c %D%/feed.h %D%/feed.c %D%/child.h %D%/child.c %D%/migrate.h %D%/migrate.c %D%/follow.h %D%/follow.c %D%/events.h %D%/events.c \
-	%D%/write_window.h %D%/forecast.h %D%/forecast.c %D%/tracking.h %D%/tracking.c %D%/local_tracking.c \
+	%D%/write_window.h %D%/forecast.h %D%/forecast.c %D%/returners.h %D%/returners.c \
+	%D%/tracking.h %D%/tracking.c %D%/local_tracking.c \
 	%D%/local_script.c %D%/descriptors.h %D%/descriptors.c \
 	%D%/cluster_secret.h %D%/cluster_secret.c %D%/directory.h %D%/directory.c \
 	%D%/node.h %D%/node.c %D%/memory.c %D%/server.h %D%/server.c \

@@ -47,8 +47,11 @@ void postponed_run(struct slot *slot)
     const bool is_whole = request_decode(&reader, &c->server->arena, &r);
     CHECK(is_whole);
 
-    const struct incoming in = {.conn = c, .parsed = r.args, .arg_count = r.arg_count,
-                                .command = slot->info->command, .info = slot->info};
+    const struct incoming in = {.conn = c,
+                                .parsed = r.args,
+                                .arg_count = r.arg_count,
+                                .command = slot->info->command,
+                                .info = slot->info};
     struct exec x;
     dispatch_begin_reply(&x, slot, &in);
     slot->begun = ticks_now();

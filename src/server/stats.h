@@ -31,8 +31,7 @@ struct command_info {
     bool is_debug;   /* a subcommand of DEBUG */
     bool has_passwords; /* that travel as hashes: ACL SETUSER */
     bool has_secret; /* its arguments may be passwords: not for slow log and MONITOR */
-    uint8_t returns, returned_key; /* forecast.c */
-    uint32_t returns_from; /* with so many arguments or more it may return a large value */
+    const struct returner *returner; /* returners.h; NULL: none */
     uint64_t calls, failed, rejected;
     uint64_t took_ns; /* not ticks: their rate is measured anew, and the sum must never fall */
     struct histogram *latency; /* NULL: never called, or latency-tracking is off */
