@@ -41,7 +41,7 @@ static void fill(struct world *w)
 {
     char *text = xmalloc(40000);
     for (int i = 0; i < 64; i++) {
-        char name[8];
+        char name[16];
         snprintf(name, sizeof(name), "%02d", i);
         memset(text, 'x', 32768);
         text[32768] = '\0';

@@ -192,7 +192,7 @@ static void a_busy_key_keeps_its_place_among_many_others(void **state)
     hot_keys_begin(&h, HOT_ASKED,
                    &(struct hot_options){.has = {[HOT_CPU] = true}, .sample = 1, .until_us = 2});
     for (int i = 0; i < 20000; i++) {
-        char cold[16];
+        char cold[32];
         snprintf(cold, sizeof(cold), "cold:%d", i);
         run_for(&h, &arena, i % 2 == 0 ? "busy" : "less busy", cold, i % 2 == 0 ? 40 : 20);
         arena_reset(&arena);
