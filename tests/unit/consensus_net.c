@@ -21,7 +21,7 @@
 #define NODE_IDS 64
 #define TURNS_MAX 10000
 
-enum event_kind { EVENT_TURN, EVENT_FRAME, EVENT_WRITE, EVENT_JOB, EVENT_LINK };
+enum event_kind { EVENT_TURN, EVENT_TIMER, EVENT_FRAME, EVENT_WRITE, EVENT_JOB, EVENT_LINK };
 
 struct event {
     struct heap_node node;
@@ -66,7 +66,7 @@ struct node {
     int64_t skew_ms;
     uint32_t level_max, level_said; /* feature level of its build; what it says */
     bool is_outdated, is_to_heal;
-    uint64_t turn_at;
+    uint64_t turn_at; /* of the one EVENT_TIMER that counts; 0 = none */
     uint64_t write_at, slow_us; /* when the last log write ends; what each takes at least */
     bool stalled, lags;
     uint64_t written_id;
@@ -456,7 +456,7 @@ static void turn(struct node *node)
     const uint64_t at = node->net->now_us + (due - boot_us(node));
     if (node->turn_at <= node->net->now_us || at < node->turn_at) {
         node->turn_at = at;
-        event_new(node, EVENT_TURN, at);
+        event_new(node, EVENT_TIMER, at);
     }
 }
 
@@ -601,12 +601,12 @@ static void link_build(struct node *node, uint64_t peer)
 static void event_run(struct net *n, struct event *e)
 {
     struct node *node = &n->nodes[e->slot];
-    const bool valid = node->up && node->life == e->life;
+    const bool is_replaced = e->kind == EVENT_TIMER && e->node.key != node->turn_at;
+    const bool valid = node->up && node->life == e->life && !is_replaced;
     if (valid) {
         switch (e->kind) {
-        case EVENT_TURN:
-            node->turn_at = 0;
-            break;
+        case EVENT_TURN: break;
+        case EVENT_TIMER: node->turn_at = 0; break;
         case EVENT_FRAME:
             consensus_receive(node->consensus, e->from, block_bytes(e->frame));
             break;
