@@ -106,8 +106,8 @@ bool object_open_walked(const struct key_cursor *cursor, struct bytes name, stru
 
 /* Opens a key that memory has and whose elements or chunks are rows; false: it is no such, and
  * nothing is to be ended. Until the end, object_get() and object_string_range() do not read the
- * store: a row that memory lacks is told to missing, and seems not to be there. No walks, no
- * changes. */
+ * store: a row that memory lacks is told to missing, if that is not NULL, and seems not to be
+ * there. No walks, no changes. */
 bool object_probe_begin(struct keyspace *k, uint32_t db, struct bytes name,
                         const struct missing_rows *missing, struct object *o);
 void object_probe_end(struct object *o);

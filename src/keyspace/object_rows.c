@@ -120,15 +120,22 @@ void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes nam
     }
 }
 
+static void tell_nobody(void *context, struct bytes key)
+{
+    (void)context;
+    (void)key;
+}
+
 bool object_probe_begin(struct keyspace *k, uint32_t db, struct bytes name,
                         const struct missing_rows *missing, struct object *o)
 {
+    static const struct missing_rows nobody = {.tell = tell_nobody};
     struct meta meta;
     CHECK(k->probe == NULL);
     if (!peek_in_rows(k, keyspace_row_key(k, db, name), &meta))
         return false;
     object_open_due(k, db, name, o);
-    k->probe = missing;
+    k->probe = missing != NULL ? missing : &nobody;
     return true;
 }
 

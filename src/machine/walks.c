@@ -38,18 +38,11 @@ bool machine_reads_much(struct machine *m, const struct command *command, const 
                                        !command_reads(command, r->args, r->arg_count));
 }
 
-static void tell_nobody(void *context, struct bytes key)
-{
-    (void)context;
-    (void)key;
-}
-
 /* Of a command with a far walk; false also where memory lacks its key. */
 static bool goes_far(struct machine *m, const struct command *command, const struct request *r)
 {
-    static const struct missing_rows missing = {.tell = tell_nobody};
     struct object o;
-    if (!object_probe_begin(m->keyspace, r->db, r->args[1], &missing, &o))
+    if (!object_probe_begin(m->keyspace, r->db, r->args[1], NULL, &o))
         return false;
     bool is_far = o.size_bytes >= FAR_KEY_BYTES;
     if (is_far) {

@@ -14,21 +14,14 @@ void forecast_init(struct forecast *f)
     *f = (struct forecast){.script_bytes_max = FORECAST_BYTES_MAX};
 }
 
-static void tell_nobody(void *context, struct bytes key)
-{
-    (void)context;
-    (void)key;
-}
-
 /* Of a string, or of count elements of the mean size. */
 static uint64_t large_bytes(const struct incoming *in, uint32_t position, uint64_t count)
 {
-    static const struct missing_rows missing = {.tell = tell_nobody};
     struct keyspace *k = shard_keyspace(in->conn->server->shard);
     const uint32_t db = session_db(&in->conn->session);
     struct object o;
     if (db >= keyspace_database_count(k) ||
-        !object_probe_begin(k, db, in->parsed[position], &missing, &o))
+        !object_probe_begin(k, db, in->parsed[position], NULL, &o))
         return 0;
     const uint64_t bytes = o.type == TYPE_STRING
                                ? object_string_size(&o)
