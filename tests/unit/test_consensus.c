@@ -554,6 +554,8 @@ static void a_leader_whose_clock_is_wrong_hands_over(void **state)
     (void)state;
     struct net *n = net_new(14);
     net_form(n, 3);
+    /* Slow links and disks: at full speed, these seconds hold ten times the entries. */
+    net_set_faults(n, &(struct net_faults){.delay_us = 2000, .write_us = 3000, .durable = 100});
     net_set_load(n, true, true);
     net_run(n, SECOND);
     net_skew(n, 0, -9000);
