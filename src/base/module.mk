@@ -14,23 +14,18 @@ BASE_TESTS = tests/unit/test_base tests/unit/test_base_mailbox tests/unit/test_b
 check_PROGRAMS += $(BASE_TESTS)
 
 tests_unit_test_base_SOURCES = tests/unit/test_base.c tests/unit/test.h
-tests_unit_test_base_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_base_LDADD = libbase.a $(CMOCKA_LIBS)
 
 tests_unit_test_base_mailbox_SOURCES = tests/unit/test_base_mailbox.c
-tests_unit_test_base_mailbox_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_base_mailbox_LDADD = libbase.a $(CMOCKA_LIBS)
 
 tests_unit_test_base_log_SOURCES = tests/unit/test_base_log.c
-tests_unit_test_base_log_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_base_log_LDADD = libbase.a $(CMOCKA_LIBS)
 
 tests_unit_test_base_real_SOURCES = tests/unit/test_base_real.c
-tests_unit_test_base_real_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_base_real_LDADD = libbase.a $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_cgroup
 tests_unit_test_cgroup_SOURCES = tests/unit/test_cgroup.c tests/unit/kv_place.h tests/unit/test.h
-tests_unit_test_cgroup_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_cgroup_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=sched_getaffinity
 tests_unit_test_cgroup_LDADD = libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)

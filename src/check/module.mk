@@ -9,5 +9,4 @@ EXTRA_DIST += %D%/README.md
 
 check_PROGRAMS += tests/unit/test_restore
 tests_unit_test_restore_SOURCES = tests/unit/test_restore.c tests/unit/kv_place.h tests/unit/test.h
-tests_unit_test_restore_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_restore_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)

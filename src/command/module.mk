@@ -52,65 +52,50 @@ check_PROGRAMS += $(COMMAND_TESTS)
 EXTRA_DIST += tests/unit/command redis-tests/random-commands
 
 tests_unit_test_command_replies_SOURCES = tests/unit/test_command_replies.c $(COMMAND_WORLD)
-tests_unit_test_command_replies_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_command_replies_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_elements_SOURCES = tests/unit/test_elements.c $(COMMAND_WORLD)
-tests_unit_test_elements_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_elements_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_lcs_SOURCES = tests/unit/test_lcs.c $(COMMAND_WORLD)
-tests_unit_test_lcs_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_lcs_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_list_SOURCES = tests/unit/test_list.c $(COMMAND_WORLD)
-tests_unit_test_list_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_list_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_geohash_SOURCES = tests/unit/test_geohash.c
-tests_unit_test_geohash_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_geohash_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=asin
 tests_unit_test_geohash_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_stream_SOURCES = tests/unit/test_stream.c $(COMMAND_WORLD)
-tests_unit_test_stream_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_stream_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_command_SOURCES = tests/unit/test_command.c $(COMMAND_WORLD)
-tests_unit_test_command_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_command_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 
 tests_fuzz_fuzz_hll_SOURCES = tests/fuzz/fuzz_hll.c tests/fuzz/fuzz.h tests/fuzz/fuzz.c
-tests_fuzz_fuzz_hll_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/fuzz
 tests_fuzz_fuzz_hll_LDADD = libcommand.a libbase.a
 EXTRA_DIST += tests/fuzz/corpus/hll
 
 tests_fuzz_fuzz_stream_SOURCES = tests/fuzz/fuzz_stream.c tests/fuzz/fuzz.h tests/fuzz/fuzz.c $(COMMAND_WORLD)
-tests_fuzz_fuzz_stream_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/fuzz -I$(top_srcdir)/tests/unit
 tests_fuzz_fuzz_stream_LDADD = $(COMMAND_LIBS)
 EXTRA_DIST += tests/fuzz/corpus/stream
 
 tests_fuzz_fuzz_restore_SOURCES = tests/fuzz/fuzz_restore.c tests/fuzz/fuzz.h tests/fuzz/fuzz.c $(COMMAND_WORLD)
-tests_fuzz_fuzz_restore_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/fuzz -I$(top_srcdir)/tests/unit
 tests_fuzz_fuzz_restore_LDADD = $(COMMAND_LIBS)
 EXTRA_DIST += tests/fuzz/corpus/restore
 check_PROGRAMS += tests/unit/test_field_expiry
 tests_unit_test_field_expiry_SOURCES = tests/unit/test_field_expiry.c $(COMMAND_WORLD)
-tests_unit_test_field_expiry_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_field_expiry_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/test_newer_payloads
 tests_unit_test_newer_payloads_SOURCES = tests/unit/test_newer_payloads.c $(COMMAND_WORLD)
-tests_unit_test_newer_payloads_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_newer_payloads_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/test_acl
 tests_unit_test_acl_SOURCES = tests/unit/test_acl.c $(COMMAND_WORLD)
-tests_unit_test_acl_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_acl_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/test_docs
 tests_unit_test_docs_SOURCES = tests/unit/test_docs.c $(COMMAND_WORLD)
-tests_unit_test_docs_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_docs_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/test_array
 tests_unit_test_array_SOURCES = tests/unit/test_array.c $(COMMAND_WORLD)
-tests_unit_test_array_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_array_LDADD = $(COMMAND_LIBS) $(CMOCKA_LIBS)

@@ -20,15 +20,13 @@ EXTRA_DIST += %D%/README.md
 
 check_PROGRAMS += tests/unit/test_spool
 tests_unit_test_spool_SOURCES = tests/unit/test_spool.c
-tests_unit_test_spool_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_spool_LDADD = libimport.a libbase.a $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_silence
 tests_unit_test_silence_SOURCES = tests/unit/test_silence.c
-tests_unit_test_silence_CFLAGS = $(AM_CFLAGS) $(HIREDIS_CFLAGS) $(CMOCKA_CFLAGS)
+tests_unit_test_silence_CFLAGS = $(AM_CFLAGS) $(HIREDIS_CFLAGS)
 tests_unit_test_silence_LDADD = libimport.a $(MACHINE_LIBS) $(HIREDIS_LIBS) $(OPENSSL_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_pieces
 tests_unit_test_pieces_SOURCES = tests/unit/test_pieces.c tests/unit/machine_world.c
-tests_unit_test_pieces_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_pieces_LDADD = libimport.a $(MACHINE_LIBS) $(CMOCKA_LIBS)

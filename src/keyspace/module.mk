@@ -19,81 +19,63 @@ check_PROGRAMS += $(KEYSPACE_TESTS)
 KEYSPACE_LIBS = libkeyspace.a libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_access_SOURCES = tests/unit/test_access.c tests/unit/test.h
-tests_unit_test_access_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_access_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_table_SOURCES = tests/unit/test_table.c tests/unit/test.h
-tests_unit_test_table_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_table_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_key_sort_SOURCES = tests/unit/test_key_sort.c tests/unit/test.h
-tests_unit_test_key_sort_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_key_sort_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_cut_order_SOURCES = tests/unit/test_cut_order.c tests/unit/test.h
-tests_unit_test_cut_order_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_cut_order_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_gaps_SOURCES = tests/unit/test_gaps.c tests/unit/test.h
-tests_unit_test_gaps_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_gaps_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_cache_SOURCES = tests/unit/test_cache.c tests/unit/test.h
-tests_unit_test_cache_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_cache_LDADD = $(KEYSPACE_LIBS) -lpthread
 
 tests_unit_test_reclaim_SOURCES = tests/unit/test_reclaim.c tests/unit/test.h
-tests_unit_test_reclaim_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_reclaim_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_deleted_rows_SOURCES = tests/unit/test_deleted_rows.c tests/unit/test.h \
 	tests/unit/kv_place.h
-tests_unit_test_deleted_rows_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_deleted_rows_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_keyspace_SOURCES = tests/unit/test_keyspace.c tests/unit/test.h \
 	tests/unit/keyspace_world.h
-tests_unit_test_keyspace_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_keyspace_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_object_SOURCES = tests/unit/test_object.c tests/unit/test.h \
 	tests/unit/keyspace_world.h
-tests_unit_test_object_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_object_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_fences_SOURCES = tests/unit/test_fences.c tests/unit/test.h \
 	tests/unit/keyspace_world.h
-tests_unit_test_fences_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_fences_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_join_SOURCES = tests/unit/test_join.c
-tests_unit_test_join_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_join_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_streaks_SOURCES = tests/unit/test_streaks.c
-tests_unit_test_streaks_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_streaks_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_evict_SOURCES = tests/unit/test_evict.c tests/unit/test.h \
 	tests/unit/keyspace_world.h
-tests_unit_test_evict_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_evict_LDADD = $(KEYSPACE_LIBS)
 
 tests_unit_test_front_SOURCES = tests/unit/test_front.c tests/unit/test.h \
 	tests/unit/keyspace_world.h
-tests_unit_test_front_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_front_LDADD = $(KEYSPACE_LIBS)
 tests_unit_test_graveyard_SOURCES = tests/unit/test_graveyard.c tests/unit/test.h \
 	tests/unit/keyspace_world.h tests/unit/purge.h
-tests_unit_test_graveyard_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_graveyard_LDADD = $(KEYSPACE_LIBS)
 tests_unit_test_key_sizes_SOURCES = tests/unit/test_key_sizes.c tests/unit/test.h \
 	tests/unit/keyspace_world.h
-tests_unit_test_key_sizes_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_key_sizes_LDADD = $(KEYSPACE_LIBS)
 
 tests_fuzz_fuzz_object_SOURCES = tests/fuzz/fuzz_object.c tests/fuzz/fuzz.h tests/fuzz/fuzz.c
-tests_fuzz_fuzz_object_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/fuzz
 tests_fuzz_fuzz_object_LDADD = $(KEYSPACE_LIBS)
 EXTRA_DIST += tests/fuzz/corpus/object
 

@@ -22,47 +22,38 @@ KV_TEST_LIBS = libkv.a libbase.a $(ROCKSDB_LIBS) $(CMOCKA_LIBS)
 check_PROGRAMS += $(KV_TESTS)
 
 tests_unit_test_log_store_SOURCES = tests/unit/test_log_store.c tests/unit/kv_place.h
-tests_unit_test_log_store_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_log_store_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_log_compress_SOURCES = tests/unit/test_log_compress.c tests/unit/kv_place.h
-tests_unit_test_log_compress_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_log_compress_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_SOURCES = tests/unit/test_kv.c tests/unit/kv_place.h
-tests_unit_test_kv_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_kv_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_state_store_SOURCES = tests/unit/test_state_store.c tests/unit/kv_place.h
-tests_unit_test_state_store_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_state_store_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_backup_SOURCES = tests/unit/test_backup.c tests/unit/kv_place.h
-tests_unit_test_backup_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_backup_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_rocks_SOURCES = tests/unit/test_kv_rocks.c tests/unit/kv_place.h
-tests_unit_test_kv_rocks_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_kv_rocks_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_levels_SOURCES = tests/unit/test_kv_levels.c tests/unit/kv_place.h
-tests_unit_test_kv_levels_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_kv_levels_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_history_SOURCES = tests/unit/test_kv_history.c tests/unit/kv_place.h
-tests_unit_test_kv_history_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(ROCKSDB_CFLAGS)
+tests_unit_test_kv_history_CFLAGS = $(AM_CFLAGS) $(ROCKSDB_CFLAGS)
 tests_unit_test_kv_history_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_damage_SOURCES = tests/unit/test_kv_damage.c tests/unit/kv_place.h
-tests_unit_test_kv_damage_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(ROCKSDB_CFLAGS)
+tests_unit_test_kv_damage_CFLAGS = $(AM_CFLAGS) $(ROCKSDB_CFLAGS)
 tests_unit_test_kv_damage_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_kv_windows_SOURCES = tests/unit/test_kv_windows.c tests/unit/kv_place.h
-tests_unit_test_kv_windows_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_kv_windows_LDADD = $(KV_TEST_LIBS)
 
 tests_unit_test_trash_SOURCES = tests/unit/test_trash.c tests/unit/kv_place.h
-tests_unit_test_trash_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_trash_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=thread_try_start
 tests_unit_test_trash_LDADD = $(KV_TEST_LIBS)
 
@@ -83,5 +74,5 @@ utils_bench_log_bench_LDADD = libkv.a libbase.a $(ROCKSDB_LIBS)
 
 check_PROGRAMS += tests/unit/test_kv_back
 tests_unit_test_kv_back_SOURCES = tests/unit/test_kv_back.c tests/unit/kv_place.h
-tests_unit_test_kv_back_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(ROCKSDB_CFLAGS)
+tests_unit_test_kv_back_CFLAGS = $(AM_CFLAGS) $(ROCKSDB_CFLAGS)
 tests_unit_test_kv_back_LDADD = $(KV_TEST_LIBS)

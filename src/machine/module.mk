@@ -21,7 +21,6 @@ MACHINE_TESTS = tests/unit/test_entry tests/unit/test_machine tests/unit/test_ma
 check_PROGRAMS += $(MACHINE_TESTS)
 
 tests_unit_test_entry_SOURCES = tests/unit/test_entry.c tests/unit/test.h
-tests_unit_test_entry_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_entry_LDADD = libmachine.a libcommand.a libbase.a $(CMOCKA_LIBS)
 
 tests_fuzz_fuzz_entry_SOURCES = tests/fuzz/fuzz_entry.c
@@ -32,84 +31,67 @@ MACHINE_LIBS = libmachine.a libcommand.a libkeyspace.a libkv.a libresp.a libbase
 
 tests_fuzz_fuzz_script_SOURCES = tests/fuzz/fuzz_script.c tests/fuzz/fuzz.h tests/fuzz/fuzz.c \
 	tests/unit/machine_world.h tests/unit/machine_world.c
-tests_fuzz_fuzz_script_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/fuzz -I$(top_srcdir)/tests/unit
-tests_fuzz_fuzz_script_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_fuzz_fuzz_script_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 EXTRA_DIST += tests/fuzz/corpus/script
 
 tests_unit_test_machine_SOURCES = tests/unit/test_machine.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c tests/unit/test.h
-tests_unit_test_machine_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_machine_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_machine_same_SOURCES = tests/unit/test_machine_same.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c
-tests_unit_test_machine_same_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_machine_same_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_bounded_SOURCES = tests/unit/test_bounded.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c tests/unit/test.h
-tests_unit_test_bounded_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_bounded_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_loads_SOURCES = tests/unit/test_loads.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c tests/unit/test.h
-tests_unit_test_loads_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_loads_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_waiters_SOURCES = tests/unit/test_waiters.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c tests/unit/test.h
-tests_unit_test_waiters_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_waiters_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_follow_SOURCES = tests/unit/test_follow.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c tests/unit/test.h
-tests_unit_test_follow_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_follow_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_import_source_SOURCES = tests/unit/test_import_source.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c tests/unit/test.h
-tests_unit_test_import_source_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_import_source_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_replay_SOURCES = tests/unit/test_replay.c tests/unit/machine_world.c
-tests_unit_test_replay_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_replay_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_verify_SOURCES = tests/unit/test_verify.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c
-tests_unit_test_verify_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_verify_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_any_state
 tests_unit_test_any_state_SOURCES = tests/unit/test_any_state.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c
-tests_unit_test_any_state_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_any_state_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_effects_SOURCES = tests/unit/test_effects.c
-tests_unit_test_effects_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_effects_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_rdb_export_SOURCES = tests/unit/test_rdb_export.c $(COMMAND_WORLD)
-tests_unit_test_rdb_export_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_rdb_export_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_script_SOURCES = tests/unit/test_script.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c
-tests_unit_test_script_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_script_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 EXTRA_DIST += tests/unit/script/scripts.txt
 
 tests_unit_test_script_state_SOURCES = tests/unit/test_script_state.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c
-tests_unit_test_script_state_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_script_state_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_work
 tests_unit_test_work_SOURCES = tests/unit/test_work.c tests/unit/machine_world.h \
 	tests/unit/machine_world.c
-tests_unit_test_work_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_work_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=cache_cursor_next -Wl,--wrap=command_execute
 tests_unit_test_work_LDADD = $(MACHINE_LIBS) $(CMOCKA_LIBS)
 

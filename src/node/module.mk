@@ -18,136 +18,112 @@ NODE_LIBS = libnode.a libraft.a $(MACHINE_LIBS)
 
 tests_unit_test_shard_SOURCES = tests/unit/test_shard.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_shard_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_shard_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_shard_random_SOURCES = tests/unit/test_shard_random.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_shard_random_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_shard_random_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_cold
 tests_unit_test_cold_SOURCES = tests/unit/test_cold.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_cold_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_cold_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_rehearse
 tests_unit_test_rehearse_SOURCES = tests/unit/test_rehearse.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_rehearse_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_rehearse_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_rehearse_script
 tests_unit_test_rehearse_script_SOURCES = tests/unit/test_rehearse_script.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_rehearse_script_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_rehearse_script_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_long_script
 tests_unit_test_long_script_SOURCES = tests/unit/test_long_script.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_long_script_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_long_script_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_long_reads
 tests_unit_test_long_reads_SOURCES = tests/unit/test_long_reads.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_long_reads_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_long_reads_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_read_ahead
 tests_unit_test_read_ahead_SOURCES = tests/unit/test_read_ahead.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_read_ahead_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_read_ahead_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_warming
 tests_unit_test_warming_SOURCES = tests/unit/test_warming.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_warming_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_warming_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_cold_eviction
 tests_unit_test_cold_eviction_SOURCES = tests/unit/test_cold_eviction.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_cold_eviction_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_cold_eviction_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_keeping_up
 tests_unit_test_keeping_up_SOURCES = tests/unit/test_keeping_up.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_keeping_up_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_keeping_up_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_resume
 tests_unit_test_resume_SOURCES = tests/unit/test_resume.c \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_resume_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_resume_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_prepare
 tests_unit_test_prepare_SOURCES = tests/unit/test_prepare.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_prepare_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_prepare_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_far_walks
 tests_unit_test_far_walks_SOURCES = tests/unit/test_far_walks.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_far_walks_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_far_walks_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_probe
 tests_unit_test_probe_SOURCES = tests/unit/test_probe.c tests/unit/cold_world.h \
 	tests/unit/shard_world.h tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_probe_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_probe_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_shrink
 tests_unit_test_shrink_SOURCES = tests/unit/test_shrink.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_shrink_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_shrink_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/test_shard_scripts
 tests_unit_test_shard_scripts_SOURCES = tests/unit/test_shard_scripts.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_shard_scripts_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_shard_scripts_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_room_SOURCES = tests/unit/test_room.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_room_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_room_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_backlog_SOURCES = tests/unit/test_backlog.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_backlog_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_backlog_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_timeouts_SOURCES = tests/unit/test_timeouts.c tests/unit/shard_world.c
-tests_unit_test_timeouts_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_timeouts_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_lives_SOURCES = tests/unit/test_lives.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_lives_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_lives_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_install_SOURCES = tests/unit/test_install.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_install_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_install_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_blocked_SOURCES = tests/unit/test_blocked.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_blocked_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_blocked_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_test_relay_SOURCES = tests/unit/test_relay.c tests/unit/shard_world.h \
 	tests/unit/shard_world.c tests/unit/test.h
-tests_unit_test_relay_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_relay_LDADD = $(NODE_LIBS) $(CMOCKA_LIBS)
 
 CONSENSUS_TEST_LIBS = $(NODE_LIBS) $(CMOCKA_LIBS)
@@ -157,67 +133,52 @@ check_PROGRAMS += $(NODE_CONSENSUS_TESTS)
 
 tests_unit_test_consensus_SOURCES = tests/unit/test_consensus.c tests/unit/consensus_net.h \
 	tests/unit/consensus_net.c tests/unit/consensus_net_tools.c src/machine/entry.c
-tests_unit_test_consensus_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_consensus_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_membership_SOURCES = tests/unit/test_membership.c tests/unit/consensus_net.h \
 	tests/unit/consensus_net.c tests/unit/consensus_net_tools.c src/machine/entry.c
-tests_unit_test_membership_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_membership_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_levels_SOURCES = tests/unit/test_levels.c tests/unit/consensus_net.h \
 	tests/unit/consensus_net.c tests/unit/consensus_net_tools.c src/machine/entry.c
-tests_unit_test_levels_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_levels_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_copies_SOURCES = tests/unit/test_copies.c tests/unit/consensus_net.h \
 	tests/unit/consensus_net.c tests/unit/consensus_net_tools.c src/machine/entry.c
-tests_unit_test_copies_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_copies_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_orders_SOURCES = tests/unit/test_orders.c tests/unit/consensus_net.h \
 	tests/unit/consensus_net.c tests/unit/consensus_net_tools.c src/machine/entry.c
-tests_unit_test_orders_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_orders_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_links_SOURCES = tests/unit/test_links.c tests/unit/consensus_net.h \
 	tests/unit/consensus_net.c tests/unit/consensus_net_tools.c src/machine/entry.c
-tests_unit_test_links_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_links_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_leader_clock_SOURCES = tests/unit/test_leader_clock.c tests/unit/test.h \
 	src/machine/entry.c
-tests_unit_test_leader_clock_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_leader_clock_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_pace_SOURCES = tests/unit/test_pace.c tests/unit/test.h src/machine/entry.c
-tests_unit_test_pace_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_pace_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_leader_books_SOURCES = tests/unit/test_leader_books.c tests/unit/test.h \
 	src/machine/entry.c
-tests_unit_test_leader_books_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_leader_books_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_newcomer_SOURCES = tests/unit/test_newcomer.c tests/unit/test.h src/machine/entry.c
-tests_unit_test_newcomer_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_newcomer_LDADD = $(CONSENSUS_TEST_LIBS)
 tests_unit_test_log_cut_SOURCES = tests/unit/test_log_cut.c tests/unit/test.h src/machine/entry.c
-tests_unit_test_log_cut_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_log_cut_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_raft_trace_SOURCES = tests/unit/test_raft_trace.c
-tests_unit_test_raft_trace_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_raft_trace_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_wire_SOURCES = tests/unit/test_wire.c src/machine/entry.c
-tests_unit_test_wire_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_wire_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_unit_test_node_parts_SOURCES = tests/unit/test_node_parts.c src/machine/entry.c
-tests_unit_test_node_parts_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_node_parts_LDADD = $(CONSENSUS_TEST_LIBS)
 
 tests_fuzz_fuzz_wire_SOURCES = tests/fuzz/fuzz_wire.c src/machine/entry.c
-tests_fuzz_fuzz_wire_CFLAGS = $(AM_CFLAGS)
 tests_fuzz_fuzz_wire_LDADD = $(NODE_LIBS)

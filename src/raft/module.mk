@@ -17,25 +17,19 @@ tests_unit_raft_test_raft_random_SOURCES = tests/unit/raft/test_raft_random.c $(
 tests_unit_raft_test_raft_random_LDADD = $(RAFT_LIBS)
 
 tests_unit_raft_test_trail_SOURCES = tests/unit/raft/test_trail.c
-tests_unit_raft_test_trail_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_raft_test_trail_LDADD = $(RAFT_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_raft_test_quorum_SOURCES = tests/unit/raft/test_quorum.c
-tests_unit_raft_test_quorum_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_raft_test_quorum_LDADD = $(RAFT_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_raft_test_election_SOURCES = tests/unit/raft/test_election.c $(RAFT_STORY)
-tests_unit_raft_test_election_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_raft_test_election_LDADD = $(RAFT_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_raft_test_replication_SOURCES = tests/unit/raft/test_replication.c $(RAFT_STORY)
-tests_unit_raft_test_replication_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_raft_test_replication_LDADD = $(RAFT_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_raft_test_members_SOURCES = tests/unit/raft/test_members.c $(RAFT_STORY) $(RAFT_SIM)
-tests_unit_raft_test_members_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_raft_test_members_LDADD = $(RAFT_LIBS) $(CMOCKA_LIBS)
 
 tests_unit_raft_test_untrusted_SOURCES = tests/unit/raft/test_untrusted.c $(RAFT_STORY)
-tests_unit_raft_test_untrusted_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_raft_test_untrusted_LDADD = $(RAFT_LIBS) $(CMOCKA_LIBS)

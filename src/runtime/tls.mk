@@ -7,5 +7,4 @@ libtls_a_SOURCES = %D%/stream.h %D%/stream_tcp.c %D%/stream_tls.c %D%/certificat
 TLS_WORLD = tests/unit/tls_world.h tests/unit/tls_world.c
 check_PROGRAMS += tests/unit/test_tls
 tests_unit_test_tls_SOURCES = tests/unit/test_tls.c $(TLS_WORLD)
-tests_unit_test_tls_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_tls_LDADD = libtls.a libbase.a $(OPENSSL_LIBS) $(CMOCKA_LIBS)

@@ -1,5 +1,5 @@
 noinst_LIBRARIES += libserver.a
-libserver_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(JEMALLOC_CFLAGS)
+libserver_a_CFLAGS = $(AM_CFLAGS) $(JEMALLOC_CFLAGS)
 libserver_a_SOURCES = \
 	%D%/config.h %D%/config.c %D%/config_file.h %D%/config_file.c %D%/config_paths.h %D%/config_paths.c %D%/config_rewrite.c %D%/config_table.h %D%/config_table.c %D%/config_users.h %D%/config_users.c \
 	%D%/conn.h %D%/conn.c %D%/conn_output.c %D%/conn_socket.c %D%/io_threads.h %D%/io_threads_internal.h %D%/io_threads.c %D%/io_link.c %D%/io_thread.c %D%/complaints.h %D%/certificate_login.h %D%/certificate_login.c %D%/tls_reload.h %D%/tls_reload.c %D%/handshakes.h %D%/handshakes.c %D%/pause.h %D%/pause.c %D%/script_trail.h %D%/script_trail.c %D%/listen.h %D%/listen.c %D%/sights.h %D%/sights.c %D%/steps.h %D%/steps.c %D%/token.h %D%/token.c %D%/uses.h %D%/uses.c %D%/http_book.h %D%/http_book.c %D%/listener.h %D%/listener.c %D%/local_cluster.c %D%/cluster_nodes.h %D%/cluster_nodes.c %D%/sentinel.h %D%/sentinel.c %D%/sentinel_open.h %D%/sentinel_open.c %D%/shed.h %D%/shed.c \
@@ -26,49 +26,39 @@ SERVER_TEST_LIBS = libserver.a libpeer.a libtls.a libmachine.a libcommand.a libk
 check_PROGRAMS += $(SERVER_TESTS)
 
 tests_unit_test_sights_SOURCES = tests/unit/test_sights.c
-tests_unit_test_sights_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_sights_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_io_threads_SOURCES = tests/unit/test_io_threads.c
-tests_unit_test_io_threads_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_io_threads_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_stand_in_SOURCES = tests/unit/test_stand_in.c
-tests_unit_test_stand_in_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_stand_in_LDADD = $(SERVER_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/test_descriptors
 tests_unit_test_descriptors_SOURCES = tests/unit/test_descriptors.c
-tests_unit_test_descriptors_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_descriptors_LDADD = $(SERVER_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/test_listen
 tests_unit_test_listen_SOURCES = tests/unit/test_listen.c
-tests_unit_test_listen_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_listen_LDADD = $(SERVER_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/test_stats
 tests_unit_test_stats_SOURCES = tests/unit/test_stats.c
-tests_unit_test_stats_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_stats_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_latency_SOURCES = tests/unit/test_latency.c
-tests_unit_test_latency_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_latency_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_config_SOURCES = tests/unit/test_config.c
-tests_unit_test_config_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS)
 tests_unit_test_config_LDADD = $(SERVER_TEST_LIBS)
 
 CONN_WORLD = tests/unit/conn_world.h tests/unit/conn_world.c tests/unit/fake_shard.h \
 	tests/unit/fake_shard.c
 tests_unit_test_conn_SOURCES = tests/unit/test_conn.c $(CONN_WORLD)
-tests_unit_test_conn_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_conn_LDADD = $(SERVER_TEST_LIBS)
 
 noinst_PROGRAMS += utils/compatibility
 utils_compatibility_SOURCES = utils/compatibility.c tests/unit/fake_shard.h tests/unit/fake_shard.c
-utils_compatibility_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS)
 utils_compatibility_LDADD = $(SERVER_TEST_LIBS)
 dist_check_SCRIPTS += utils/check-compatibility
 
@@ -84,38 +74,29 @@ compatibility: utils/compatibility
 .PHONY: compatibility
 check_PROGRAMS += tests/unit/test_conn_end
 tests_unit_test_conn_end_SOURCES = tests/unit/test_conn_end.c $(CONN_WORLD)
-tests_unit_test_conn_end_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_conn_end_LDADD = $(SERVER_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/test_conn_input
 tests_unit_test_conn_input_SOURCES = tests/unit/test_conn_input.c $(CONN_WORLD)
-tests_unit_test_conn_input_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_conn_input_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_conn_output_SOURCES = tests/unit/test_conn_output.c $(CONN_WORLD)
-tests_unit_test_conn_output_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_conn_output_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_client_memory_SOURCES = tests/unit/test_client_memory.c $(CONN_WORLD)
-tests_unit_test_client_memory_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_client_memory_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_local_SOURCES = tests/unit/test_local.c $(CONN_WORLD)
-tests_unit_test_local_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_local_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_client_ask_SOURCES = tests/unit/test_client_ask.c $(CONN_WORLD)
-tests_unit_test_client_ask_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_client_ask_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_pipeline_SOURCES = tests/unit/test_pipeline.c $(CONN_WORLD)
-tests_unit_test_pipeline_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_pipeline_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_pubsub_SOURCES = tests/unit/test_pubsub.c $(CONN_WORLD)
-tests_unit_test_pubsub_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_pubsub_LDADD = $(SERVER_TEST_LIBS)
 
 tests_unit_test_tracking_SOURCES = tests/unit/test_tracking.c $(CONN_WORLD)
-tests_unit_test_tracking_CFLAGS = $(AM_CFLAGS) $(CMOCKA_CFLAGS) $(EVENT_CFLAGS)
 tests_unit_test_tracking_LDADD = $(SERVER_TEST_LIBS)
