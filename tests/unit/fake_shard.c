@@ -63,6 +63,20 @@ uint64_t fake_put_value(const char *key, struct bytes value)
     return stamp;
 }
 
+void fake_put_fields(const char *key, uint32_t count, struct bytes value)
+{
+    struct object o;
+    keyspace_entry_begin(fake.keyspace, next_index++, 1, 1000);
+    keyspace_request_begin(fake.keyspace, 1);
+    if (!object_open(fake.keyspace, 0, bytes_from_string(key), &o))
+        object_create(&o, TYPE_HASH, ENCODING_HASHTABLE);
+    for (uint32_t field = 0; field < count; field++)
+        object_put(&o, SPACE_FIELD, bytes_of(&field, sizeof(field)), value);
+    object_save(&o);
+    object_close(&o);
+    keyspace_entry_end(fake.keyspace);
+}
+
 void fake_set_password(struct acl *a, struct bytes password)
 {
     keyspace_entry_begin(fake.keyspace, next_index++, 1, 1000);

@@ -48,6 +48,8 @@ void fake_answer(struct server *s, size_t n, const char *reply);
 /* An entry puts key in database 0: it has a new stamp, which is returned. */
 uint64_t fake_put(const char *key);
 uint64_t fake_put_value(const char *key, struct bytes value);
+/* The same for a hash whose fields all have this value. */
+void fake_put_fields(const char *key, uint32_t count, struct bytes value);
 /* An entry sets the default user's password. */
 void fake_set_password(struct acl *a, struct bytes password);
 /* Its arguments as text. */

@@ -429,6 +429,37 @@ static void a_parked_reply_keeps_no_room_for_itself(void **state)
     assert_int_equal(w->server->forecast.bytes, 0);
 }
 
+/* It goes by sizes, not by types: one hash stands for all collections. */
+static void the_forecast_for_collections_is_so_many_mean_elements(void **state)
+{
+    static const uint8_t value[100000];
+    static const struct {
+        const char *request;
+        uint64_t elements;
+    } cases[] = {
+        {"LPOP many\r\n", 1},
+        {"RPOP many 3\r\n", 3},
+        {"SPOP many 1000\r\n", 5},
+        {"ZPOPMIN many 0\r\n", 0},
+        {"LMPOP 1 many LEFT\r\n", 1},
+        {"ZMPOP 1 many MAX COUNT 4\r\n", 4},
+        {"BLMPOP 0 1 many LEFT COUNT 2\r\n", 2},
+        {"BRPOP many 3\r\n", 1},
+        {"LMOVE many other LEFT RIGHT\r\n", 1},
+        {"LMOVE other many LEFT RIGHT\r\n", 0},
+        {"HGETDEL many FIELDS 1 3\r\n", 1},
+    };
+    struct world *w = *state;
+    fake_put_fields("many", 5, bytes_of(value, sizeof(value)));
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        ask(w, w->client, cases[i].request);
+        assert_int_equal(fake.count, i + 1);
+        assert_int_equal(w->server->forecast.bytes / sizeof(value), cases[i].elements);
+        fake_answer(w->server, i, "$-1\r\n");
+        turn(w);
+    }
+}
+
 static void the_forecast_for_scripts_follows_their_replies(void **state)
 {
     struct world *w = *state;
@@ -538,6 +569,7 @@ int main(void)
         TEST(writes_with_large_replies_wait_for_no_timeouts_of_others),
         TEST(a_write_that_blocks_keeps_no_room_for_its_reply),
         TEST(a_parked_reply_keeps_no_room_for_itself),
+        TEST(the_forecast_for_collections_is_so_many_mean_elements),
         TEST(the_forecast_for_scripts_follows_their_replies),
         TEST(late_replies_do_not_wait_for_what_is_parked_behind_them),
         TEST(the_limit_of_all_clients_holds_between_the_replies_of_an_entry),
