@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Installs what AvowDB is built and tested with: packages of the distribution (on arm64 also its source of Lua), and GCC 16 if it
 # is missing: the distribution's, else by deps/compiler.sh. Node.js 26 must be there. Does nothing, quietly, when all is there.
-# Usage: deps/install.sh [--test | --lint | --redis | --ship | --deb | --debian | --dashboard | --browser]
+# Usage: deps/install.sh [--test | --lint | --ccache | --redis | --ship | --deb | --debian | --dashboard | --browser]
 #   --test       what the tests of the server need, too
 #   --lint       only the linters of utils/lint/run
+#   --ccache     only the compiler cache
 #   --redis      a redis-server to compare with and to copy from
 #   --ship       what packages and containers are made and tested with, too
 #   --deb        what the Debian package is made and tested with, too
@@ -41,6 +42,7 @@ case ${1:-} in
 --ship) wanted="$build $test_only $ship_only" ;;
 --deb) wanted="$build $deb_only" ;;
 --lint) wanted="git clang-format-22 clang-tidy-22 shellcheck flake8 mypy" && need_node ;;
+--ccache) wanted=ccache ;;
 --redis) wanted=redis-server ;;
 --debian) wanted=debootstrap ;;
 --dashboard) need_node && exit ;;
