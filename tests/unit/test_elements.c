@@ -66,10 +66,14 @@ static int count_numbers(struct bytes reply, int seen[NUMBERS_MAX])
 {
     char *text = strndup(reply.data, reply.size);
     int count = 0;
-    for (const char *at = text; (at = strstr(at, "\nm")) != NULL; count++) {
-        const int number = atoi(at += 2);
+    /* Not strstr(): under ASan each call measures the rest of the text. */
+    for (const char *at = text; *at != '\0'; at++) {
+        if (at[0] != '\n' || at[1] != 'm')
+            continue;
+        const int number = atoi(at + 2);
         assert_in_range(number, 0, NUMBERS_MAX - 1);
         seen[number]++;
+        count++;
     }
     free(text);
     return count;
