@@ -43,6 +43,12 @@ void fake_close(void)
     kv_mem_disk_free(disk);
 }
 
+static void begin_entry(void)
+{
+    keyspace_entry_begin(fake.keyspace, next_index++, 1, 1000);
+    keyspace_request_begin(fake.keyspace, 1);
+}
+
 uint64_t fake_put(const char *key)
 {
     return fake_put_value(key, BYTES("value"));
@@ -51,8 +57,7 @@ uint64_t fake_put(const char *key)
 uint64_t fake_put_value(const char *key, struct bytes value)
 {
     struct object o;
-    keyspace_entry_begin(fake.keyspace, next_index++, 1, 1000);
-    keyspace_request_begin(fake.keyspace, 1);
+    begin_entry();
     const uint64_t stamp = keyspace_stamp(fake.keyspace);
     if (!object_open(fake.keyspace, 0, bytes_from_string(key), &o))
         object_create(&o, TYPE_STRING, ENCODING_RAW);
@@ -66,8 +71,7 @@ uint64_t fake_put_value(const char *key, struct bytes value)
 void fake_put_fields(const char *key, uint32_t count, struct bytes value)
 {
     struct object o;
-    keyspace_entry_begin(fake.keyspace, next_index++, 1, 1000);
-    keyspace_request_begin(fake.keyspace, 1);
+    begin_entry();
     if (!object_open(fake.keyspace, 0, bytes_from_string(key), &o))
         object_create(&o, TYPE_HASH, ENCODING_HASHTABLE);
     for (uint32_t field = 0; field < count; field++)
@@ -79,8 +83,7 @@ void fake_put_fields(const char *key, uint32_t count, struct bytes value)
 
 void fake_set_password(struct acl *a, struct bytes password)
 {
-    keyspace_entry_begin(fake.keyspace, next_index++, 1, 1000);
-    keyspace_request_begin(fake.keyspace, 1);
+    begin_entry();
     acl_set_default_password(a, fake.keyspace, password, false);
     keyspace_entry_end(fake.keyspace);
 }
