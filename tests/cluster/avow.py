@@ -16,6 +16,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 
 SERVER = os.environ.get("AVOW_SERVER", "./avow-server")
@@ -103,6 +104,21 @@ class Client:
     def call(self, *words):
         self.send(*words)
         return self.receive()
+
+
+def end_on_signals():
+    """SIGTERM and SIGHUP unwind the program as Ctrl-C does: its servers would run on, with their ports and directories.
+    Only the first counts: timeout(1) sends two, and the second would cut the cleaning short."""
+    numbers = [n for n in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(n) == signal.SIG_DFL]  # nohup holds
+
+    def end(*_):
+        for number in numbers:
+            signal.signal(number, lambda *_: None)  # SIG_IGN would pass to the programs that clean up
+        sys.exit(1)
+
+    if threading.current_thread() is threading.main_thread():
+        for number in numbers:
+            signal.signal(number, end)
 
 
 def fresh_seed():
@@ -364,6 +380,7 @@ class Cluster:
     def __init__(self, count=3, namespaces=None, options=(), directory=None, steady_disk=False):
         """steady_disk: for who wants one term. After heavy writes a real disk can stall a sync for 300 ms, and the leader
         then hands over, as it should."""
+        end_on_signals()
         self.namespaces = can_use_namespaces() if namespaces is None else namespaces
         self.options = list(options)
         self.directory = directory or tempfile.mkdtemp(prefix="avow-test-", dir=memory_directory() if steady_disk else None)

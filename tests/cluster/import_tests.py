@@ -15,7 +15,7 @@ import threading
 import time
 from typing import Any
 
-from avow import Client, Cluster, ReplyError, Skipped
+from avow import Client, Cluster, ReplyError, Skipped, end_on_signals
 from memory_tests import resident_mb
 from shim import HANG, SYNC, BadDisk
 from snapshot_tests import log_says, wait_for
@@ -31,6 +31,7 @@ class Source:
     writes off for up to 2 s while a sync runs."""
 
     def __init__(self, program: str, *options: str, configuration: str | None = None, port: int = 0) -> None:
+        end_on_signals()
         self.directory = tempfile.mkdtemp(prefix="avow-source-")
         with socket.socket() as probe:
             probe.bind(("127.0.0.1", 0))
