@@ -104,6 +104,14 @@ void object_note_use(struct keyspace *k, uint32_t db, struct bytes name);
  * reader the row is not read again, and not kept. */
 bool object_open_walked(const struct key_cursor *cursor, struct bytes name, struct object *o);
 
+/* How large a key is, by its row in memory, even if it is due. Empty if memory lacks the row, or
+ * the key is a packed collection. */
+struct object_extent {
+    uint64_t bytes, count; /* of a string both are its size */
+    bool is_string;
+};
+struct object_extent object_peek_extent(struct keyspace *k, uint32_t db, struct bytes name);
+
 /* Opens a key that memory has and whose elements or chunks are rows; false: it is no such, and
  * nothing is to be ended. Until the end, object_get() and object_string_range() do not read the
  * store: a row that memory lacks is told to missing, if that is not NULL, and seems not to be

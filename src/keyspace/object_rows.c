@@ -102,6 +102,19 @@ static bool peek_in_rows(const struct keyspace *k, struct bytes key, struct meta
     return cache_peek(k->cache, key, &row) && meta_parse(key, row, meta) && meta->version != 0;
 }
 
+struct object_extent object_peek_extent(struct keyspace *k, uint32_t db, struct bytes name)
+{
+    const struct bytes key = keyspace_row_key(k, db, name);
+    struct bytes row;
+    struct meta meta;
+    if (!cache_peek(k->cache, key, &row) || !meta_parse(key, row, &meta))
+        return (struct object_extent){};
+    if (meta.type != TYPE_STRING)
+        return (struct object_extent){meta.version == 0 ? 0 : meta.size_bytes, meta.count, false};
+    const uint64_t size = meta.version == 0 ? meta.payload.size : meta.count;
+    return (struct object_extent){size, size, true};
+}
+
 void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes name,
                            struct element_names elements, const struct missing_rows *missing)
 {

@@ -23,6 +23,7 @@
 #include "resp/resp_read.h"
 #include "runtime/stream.h"
 #include "server/confirm.h"
+#include "server/forecast.h"
 #include "server/io_threads.h"
 #include "server/pubsub.h"
 #include "server/session.h"
@@ -70,7 +71,7 @@ struct slot {
     uint64_t begun;          /* ticks */
     size_t request_bytes;
     size_t parked_bytes;     /* of reply, as counted in its connection */
-    uint64_t forecast_bytes; /* of its reply, as counted in forecast.h */
+    struct reply_forecast forecast;
     size_t reply_from;       /* where its reply begins in slot_out() */
     uint8_t kind, flight, protocol;
     bool is_done, is_silent;

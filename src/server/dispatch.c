@@ -200,8 +200,8 @@ enum dispatch dispatch_route(struct incoming *in, const struct request *request,
     if (route == route_read && shard_reads_pile_up(in->conn->server->shard, in->conn))
         return DISPATCH_LATER;
     struct slot *slot = dispatch_slot(in);
-    slot->forecast_bytes = in->forecast_bytes;
-    in->conn->server->forecast.bytes += in->forecast_bytes;
+    slot->forecast = in->forecast;
+    in->conn->server->forecast.bytes += in->forecast.bytes;
     if (route(slot, request))
         return DISPATCH_TAKEN;
     slot_pop(slot);

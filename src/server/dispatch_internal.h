@@ -13,7 +13,7 @@ struct incoming {
     uint32_t arg_count;
     const struct command *command;
     struct command_info *info;
-    uint64_t forecast_bytes; /* for its slot (forecast.h) */
+    struct reply_forecast forecast; /* for its slot */
 };
 
 /* The slot of a request that is not held: the reads before it go first. */

@@ -46,7 +46,7 @@ enum dispatch multi_queue(struct incoming *in)
         return dispatch_reject(in,
                                "ERR a transaction may have 1048576 commands that take 1 GiB, not "
                                "more; it is discarded");
-    session->forecast_bytes += forecast_of(in);
+    forecast_queue(in);
     if (dispatch_makes_exec_a_barrier(in)) {
         session->runs_alone = true;
         session->changes_connection |= may_change_connection(in);

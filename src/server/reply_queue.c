@@ -29,6 +29,7 @@ struct slot *slot_push(struct conn *c, struct command_info *info)
     slot->request_bytes = c->request_bytes;
     slot->reply_from = SIZE_MAX; /* until slot_begin(): no reply */
     slot->pending = NULL;
+    slot->forecast = (struct reply_forecast){};
     slot->kind = SLOT_COMMAND;
     slot->flight = FLIGHT_NONE;
     slot->protocol = session->protocol;
@@ -56,8 +57,8 @@ static void drop_pushes(struct slot *slot)
 
 static void drop_forecast(struct slot *slot)
 {
-    slot->conn->server->forecast.bytes -= slot->forecast_bytes;
-    slot->forecast_bytes = 0;
+    slot->conn->server->forecast.bytes -= slot->forecast.bytes;
+    slot->forecast.bytes = 0;
 }
 
 static void slot_release(struct slot *slot)
@@ -203,6 +204,7 @@ void slot_block(struct slot *slot)
     CHECK(slot == c->last);
     c->blocked = slot;
     drop_forecast(slot); /* it may wait for ever */
+    forecast_learn(slot, 0);
     slots_release_pushes(c);
     conn_watch_end(c, true);
     conn_make_ready(c); /* to be read again, see read_ahead() */

@@ -223,8 +223,7 @@ static void host_reply_end(void *context, struct reply_slot *shard, const struct
     if (was_write)
         write_window_note(&c->write_window, work_of(slot, reply));
     const size_t size = reply_size_from(reply, slot->reply_from);
-    if (slot->forecast_bytes > 0 && reply->errors == 0)
-        forecast_learn(slot, size);
+    forecast_learn(slot, size);
     slot_complete(slot);
     conn_send_early(c, size);
     if (was_write && !c->server->status.is_alone)

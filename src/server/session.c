@@ -74,7 +74,7 @@ void session_multi_begin(struct session *s)
     s->has_failed = false;
     s->multi_db = s->db;
     s->flags_any = 0;
-    s->forecast_bytes = 0;
+    s->guess = (struct reply_guess){};
     s->only_reads = true;
     s->runs_alone = s->changes_connection = false;
     session_forget_secrets(s);

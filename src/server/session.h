@@ -15,6 +15,7 @@
 #include "base/buf.h"
 #include "base/dict.h"
 #include "machine/entry.h"
+#include "server/forecast.h"
 
 #define SESSION_QUEUE_MAX (1u << 20)     /* commands of one transaction */
 #define SESSION_QUEUE_BYTES_MAX ((size_t)1 << 30)
@@ -40,7 +41,7 @@ struct session {
     bool in_multi, has_failed;
     uint32_t multi_db;    /* what SELECT inside has chosen for those that follow */
     uint32_t flags_any;   /* of all queued commands, or-ed */
-    uint64_t forecast_bytes; /* of their replies (forecast.h) */
+    struct reply_guess guess; /* of their replies */
     bool only_reads;      /* nothing queued that is not CMD_READ, and no script */
     bool runs_alone;      /* something queued makes EXEC a barrier */
     bool changes_connection; /* and may close it, or change what it is sent */

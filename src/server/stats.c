@@ -52,7 +52,7 @@ static void add(struct commands_info *all, const struct command *command,
     info->has_secret = secrets_may_be_in(info->name);
     info->has_passwords = strcmp(info->name, "acl|setuser") == 0;
     info->is_debug = strncmp(info->name, "debug|", 6) == 0;
-    info->returner = returner_by_name(info->name);
+    info->returner = returner_of(command, info->name);
     for (size_t i = 0; i < count && info->local == NULL; i++)
         if (strcmp(locals[i].name, info->name) == 0)
             info->local = &locals[i];

@@ -9,7 +9,7 @@ import signal
 import socket
 import time
 
-from avow import Client, Cluster, ReplyError, Skipped, is_sanitized
+from avow import Client, Cluster, ReplyError, Skipped, encode, is_sanitized
 from bad_disk_tests import with_bad_disks
 from shim import HANG, SYNC, WRITE
 from snapshot_tests import wait_for
@@ -207,20 +207,25 @@ def a_crowd_that_reads_gets_its_large_replies_in_bounded_memory():
 
 
 def pipelines_of_writes_that_return_large_values_are_slowed_and_not_closed():
-    """2 GB each time, from a node that has made no large reply before."""
+    """2 GB each time, from a node that has made no such reply before. The small replies of one script say nothing of another."""
     count, depth, value = 50, 13, os.urandom(3 << 20)
     bulk = len(b"$%d\r\n\r\n" % len(value)) + len(value)
-    script = b"EVAL \"redis.call('incr', 'n') return redis.call('get', KEYS[1])\" 1 string\r\n"
+    script = b"EVAL \"redis.call('incr', 'n') return redis.call('lrange', KEYS[1], 0, -1)\" 1 list\r\n"
     with Cluster(1, namespaces=False) as cluster:
         node = cluster.nodes[0]
         cluster.form()
         assert node.call("SET", "string", value) == b"OK"
-        for request in (b"GETEX string\r\n", script):
+        assert node.call("RPUSH", "list", *[value[:30000]] * 100) == 100
+        for _ in range(20):
+            assert node.call("EVAL", "redis.call('incr', 'n') return redis.call('llen', KEYS[1])", 1, "list") == 100
+        elements = len(encode([value[:30000]] * 100))
+        for request, size in ((b"GETEX string\r\n", bulk), (script, elements),
+                              (b"SET n 1\r\nLRANGE list 0 -1\r\n", len(b"+OK\r\n") + elements)):
             crowd = [socket.create_connection(node.address) for _ in range(count)]
             for s in crowd:
                 s.sendall(request * depth)
             assert node.call("SET", "small", "x") == b"OK"  # behind all of them that is in the log
-            assert count_whole_replies(crowd, depth * bulk) == count, request
+            assert count_whole_replies(crowd, depth * size) == count, request
             for s in crowd:
                 s.close()
         cluster.check_logs()

@@ -429,6 +429,23 @@ static void a_parked_reply_keeps_no_room_for_itself(void **state)
     assert_int_equal(w->server->forecast.bytes, 0);
 }
 
+/* Then it is answered, as if by so many bytes. */
+static uint64_t forecast_behind_a_write(struct world *w, const char *request, size_t reply_bytes)
+{
+    const size_t before = fake.count;
+    ask(w, w->client, "INCR n\r\n");
+    ask(w, w->client, request);
+    assert_int_equal(fake.count, before + 2);
+    const uint64_t bytes = w->server->forecast.bytes;
+    static char reply[2 * SHARD_SMALL_REPLY];
+    memset(reply, '+', reply_bytes);
+    reply[reply_bytes] = '\0';
+    fake_answer(w->server, before, ":1\r\n");
+    fake_answer(w->server, before + 1, reply);
+    turn(w);
+    return bytes;
+}
+
 /* It goes by sizes, not by types: one hash stands for all collections. */
 static void the_forecast_for_collections_is_so_many_mean_elements(void **state)
 {
@@ -448,29 +465,68 @@ static void the_forecast_for_collections_is_so_many_mean_elements(void **state)
         {"LMOVE many other LEFT RIGHT\r\n", 1},
         {"LMOVE other many LEFT RIGHT\r\n", 0},
         {"HGETDEL many FIELDS 1 3\r\n", 1},
+        {"HGETEX many FIELDS 3 a b c\r\n", 3},
+        {"HMGET many a b\r\n", 2},
+        {"HGETALL many\r\n", 5},
+        {"MGET other many many\r\n", 10},
+        {"LRANGE many 0 -1\r\n", 5},
+        {"LRANGE many -2 99\r\n", 2},
+        {"LRANGE many -9223372036854775808 9223372036854775807\r\n", 5},
+        {"LRANGE many 5 9\r\n", 0},
+        {"LRANGE many 0 -6\r\n", 0},
+        {"LRANGE many 0 x\r\n", 0},
+        {"ZRANGE many 1 3 WITHSCORES\r\n", 3},
+        {"ZRANGE many 1 3 BYSCORE\r\n", 5},
+        {"SUNION other many\r\n", 5},
+        {"XREADGROUP GROUP g c STREAMS other many > >\r\n", 5},
+        {"HLEN many\r\n", 0},
     };
     struct world *w = *state;
     fake_put_fields("many", 5, bytes_of(value, sizeof(value)));
-    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
-        ask(w, w->client, cases[i].request);
-        assert_int_equal(fake.count, i + 1);
-        assert_int_equal(w->server->forecast.bytes / sizeof(value), cases[i].elements);
-        fake_answer(w->server, i, "$-1\r\n");
-        turn(w);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
+        assert_int_equal(forecast_behind_a_write(w, cases[i].request, 4) / sizeof(value),
+                         cases[i].elements);
+}
+
+static void small_values_add_up_in_a_forecast(void **state)
+{
+    static const uint8_t value[SHARD_SMALL_REPLY / 2];
+    struct world *w = *state;
+    fake_put_value("half", bytes_of(value, sizeof(value)));
+    assert_int_equal(forecast_behind_a_write(w, "MGET half half\r\n", 4), 0);
+    assert_int_equal(forecast_behind_a_write(w, "MGET half half half\r\n", 4), 3 * sizeof(value));
+    const char *transaction = "MULTI\r\nGET half\r\nGETEX half\r\nGETRANGE half 1 2\r\nEXEC\r\n";
+    assert_int_equal(forecast_behind_a_write(w, transaction, 4), 2 * sizeof(value) + 2);
+}
+
+static void the_forecast_for_a_part_of_a_key_follows_the_replies_of_its_command(void **state)
+{
+    static const char *const requests[] = {"XRANGE large - +\r\n", "XAUTOCLAIM large g c 0 0\r\n",
+                                           "MULTI\r\nHKEYS large\r\nEXEC\r\n"};
+    const size_t some_bytes = SHARD_SMALL_REPLY + 1;
+    struct world *w = *state;
+    put_large();
+    for (size_t i = 0; i < ARRAY_COUNT(requests); i++) {
+        assert_int_equal(forecast_behind_a_write(w, requests[i], 4), LARGE_BYTES);
+        for (int times = 0; times < 9; times++)
+            assert_true(forecast_behind_a_write(w, requests[i], 4) > 0);
+        assert_int_equal(forecast_behind_a_write(w, requests[i], some_bytes), 0);
+        forecast_behind_a_write(w, "XRANGE small - +\r\n", 4);
+        assert_int_equal(forecast_behind_a_write(w, requests[i], 4), some_bytes);
     }
 }
 
-static void the_forecast_for_scripts_follows_their_replies(void **state)
+/* Else all that wait for a large stream would begin to, one after the other. */
+static void a_request_that_blocks_counts_as_a_small_reply(void **state)
 {
     struct world *w = *state;
     put_large();
-    ask(w, w->client, "MULTI\r\nGETEX large\r\nEXEC\r\n"); /* the fake runs no script */
-    const struct slot *slot = w->conn->last;
-    for (int i = 0; i < 16; i++)
-        forecast_learn(slot, 4);
-    assert_int_equal(w->server->forecast.script_bytes_max, SHARD_SMALL_REPLY);
-    forecast_learn(slot, LARGE_BYTES);
-    assert_int_equal(w->server->forecast.script_bytes_max, LARGE_BYTES);
+    ask(w, w->client, "XREADGROUP GROUP g c BLOCK 0 STREAMS large >\r\n");
+    const uint32_t *bound = w->conn->last->forecast.bound;
+    server_shard_host.waits(w->server, fake.calls[0].slot);
+    assert_int_equal(*bound, FORECAST_BYTES_MAX / 2);
+    fake_answer(w->server, 0, "*-1\r\n");
+    assert_int_equal(*bound, FORECAST_BYTES_MAX / 4);
 }
 
 static void late_replies_do_not_wait_for_what_is_parked_behind_them(void **state)
@@ -570,7 +626,9 @@ int main(void)
         TEST(a_write_that_blocks_keeps_no_room_for_its_reply),
         TEST(a_parked_reply_keeps_no_room_for_itself),
         TEST(the_forecast_for_collections_is_so_many_mean_elements),
-        TEST(the_forecast_for_scripts_follows_their_replies),
+        TEST(small_values_add_up_in_a_forecast),
+        TEST(the_forecast_for_a_part_of_a_key_follows_the_replies_of_its_command),
+        TEST(a_request_that_blocks_counts_as_a_small_reply),
         TEST(late_replies_do_not_wait_for_what_is_parked_behind_them),
         TEST(the_limit_of_all_clients_holds_between_the_replies_of_an_entry),
         TEST(a_backlog_that_is_filled_again_keeps_no_large_read_waiting),
