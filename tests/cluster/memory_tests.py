@@ -210,7 +210,7 @@ def pipelines_of_writes_that_return_large_values_are_slowed_and_not_closed():
     """2 GB each time, from a node that has made no such reply before. The small replies of one script say nothing of another."""
     count, depth, value = 50, 13, os.urandom(3 << 20)
     bulk = len(b"$%d\r\n\r\n" % len(value)) + len(value)
-    script = b"EVAL \"redis.call('incr', 'n') return redis.call('lrange', KEYS[1], 0, -1)\" 1 list\r\n"
+    script = "redis.call('incr', 'n') return redis.call('lrange', KEYS[1], 0, -1)"
     with Cluster(1, namespaces=False) as cluster:
         node = cluster.nodes[0]
         cluster.form()
@@ -218,8 +218,9 @@ def pipelines_of_writes_that_return_large_values_are_slowed_and_not_closed():
         assert node.call("RPUSH", "list", *[value[:30000]] * 100) == 100
         for _ in range(20):
             assert node.call("EVAL", "redis.call('incr', 'n') return redis.call('llen', KEYS[1])", 1, "list") == 100
+            assert node.call("EVAL", script, 1, "none") == []  # a new one would be rehearsed, one at a time
         elements = len(encode([value[:30000]] * 100))
-        for request, size in ((b"GETEX string\r\n", bulk), (script, elements),
+        for request, size in ((b"GETEX string\r\n", bulk), (encode(["EVAL", script, 1, "list"]), elements),
                               (b"SET n 1\r\nLRANGE list 0 -1\r\n", len(b"+OK\r\n") + elements)):
             crowd = [socket.create_connection(node.address) for _ in range(count)]
             for s in crowd:
