@@ -164,6 +164,11 @@ enum status disk_resolve_parent(struct disk *d, const char *path, char to[static
     return disk_join(to, strcmp(resolved, "/") == 0 ? "" : resolved, name, e);
 }
 
+bool disk_read_link(struct disk *d, const char *path, char to[static DISK_PATH_MAX])
+{
+    return d->ops->read_link != NULL && d->ops->read_link(path, to);
+}
+
 const char *disk_path_below(const char *path, const char *dir)
 {
     const size_t size = strcmp(dir, "/") == 0 ? 0 : strlen(dir);

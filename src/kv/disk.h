@@ -84,6 +84,8 @@ enum status disk_resolve(struct disk *d, const char *path, char to[static DISK_P
 /* The same, but its last part is kept as it is, and need not be there. */
 enum status disk_resolve_parent(struct disk *d, const char *path, char to[static DISK_PATH_MAX],
                                 struct error *e);
+/* The text of the symbolic link at path, whether or not its target is there. false: it is none. */
+bool disk_read_link(struct disk *d, const char *path, char to[static DISK_PATH_MAX]);
 /* The rest of path behind dir, both resolved; "": it is dir; NULL: it lies elsewhere. */
 const char *disk_path_below(const char *path, const char *dir);
 

@@ -243,6 +243,15 @@ static enum status real_resolve(struct disk *d, const char *path, char to[static
                                 : fail(e, STATUS_INVALID, "the path %.100s is too long", path);
 }
 
+static bool real_read_link(const char *path, char to[static DISK_PATH_MAX])
+{
+    const ssize_t size = readlink(path, to, DISK_PATH_MAX);
+    if (size < 0 || size >= DISK_PATH_MAX)
+        return false;
+    to[size] = '\0';
+    return true;
+}
+
 static enum status real_space(struct disk *d, const char *path, uint64_t *free_bytes,
                               struct error *e)
 {
@@ -378,6 +387,7 @@ struct disk *disk_real(void)
         .replace = real_replace,
         .link = real_link,
         .resolve = real_resolve,
+        .read_link = real_read_link,
         .space = real_space,
         .mark_open = real_mark_open,
         .mark_read = real_mark_read,

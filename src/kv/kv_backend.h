@@ -71,6 +71,7 @@ struct disk_ops {
     enum status (*link)(struct disk *d, const char *from, const char *to, struct error *e);
     enum status (*resolve)(struct disk *d, const char *path, char to[static DISK_PATH_MAX],
                            struct error *e);
+    bool (*read_link)(const char *path, char to[static DISK_PATH_MAX]); /* NULL: it has none */
     enum status (*space)(struct disk *d, const char *path, uint64_t *free_bytes, struct error *e);
     enum status (*mark_open)(struct disk *d, const char *path, struct disk_mark **mark,
                              struct error *e);

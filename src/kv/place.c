@@ -8,6 +8,8 @@
 #include "kv/log_store.h"
 #include "kv/state_store.h"
 
+#define LINKS_MAX 40 /* in one path, as Linux has it */
+
 /* --- where a path leads ----------------------------------------------------------------------- */
 
 /* Appends parts that are not there, and so are no links. */
@@ -35,9 +37,10 @@ static bool append_parts(char place[static DISK_PATH_MAX], const char *parts)
     return true;
 }
 
-bool place_of(struct disk *disk, const char *path, char place[static DISK_PATH_MAX])
+static bool place_within(struct disk *disk, const char *path, int links,
+                         char place[static DISK_PATH_MAX])
 {
-    char there[DISK_PATH_MAX];
+    char there[DISK_PATH_MAX], target[DISK_PATH_MAX], next[DISK_PATH_MAX];
     if ((size_t)snprintf(there, sizeof(there), "%s", path) >= sizeof(there))
         return false;
     disk_trim_slashes(there);
@@ -48,8 +51,20 @@ bool place_of(struct disk *disk, const char *path, char place[static DISK_PATH_M
         if (status != STATUS_NOT_FOUND || size == 0)
             return status == STATUS_OK && append_parts(place, path + size);
         const char *slash = strrchr(there, '/');
+        if (disk_read_link(disk, there, target)) { /* open() would make what it names */
+            const int kept = slash == NULL || *target == '/' ? 0 : (int)(slash + 1 - there);
+            const int length =
+                snprintf(next, sizeof(next), "%.*s%s%s", kept, there, target, path + size);
+            return links > 0 && (size_t)length < sizeof(next) &&
+                   place_within(disk, next, links - 1, place);
+        }
         size = slash == NULL ? 0 : (size_t)(slash - there);
     }
+}
+
+bool place_of(struct disk *disk, const char *path, char place[static DISK_PATH_MAX])
+{
+    return place_within(disk, path, LINKS_MAX, place);
 }
 
 bool place_in(struct disk *disk, const char *dir, const char *name,

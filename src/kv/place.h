@@ -14,9 +14,9 @@
 
 #include "kv/disk.h"
 
-/* The absolute path that path has, or will have once it is made: links are followed as far as it is
- * there. false: it cannot be told. That is no error, since a relative path still works where the
- * way to the working directory is closed to this user. */
+/* The absolute path that path has, or will have once it is made: links are followed, also those
+ * whose target is not there yet. false: it cannot be told. That is no error, since a relative path
+ * still works where the way to the working directory is closed to this user. */
 bool place_of(struct disk *disk, const char *path, char place[static DISK_PATH_MAX]);
 bool place_in(struct disk *disk, const char *dir, const char *name,
               char place[static DISK_PATH_MAX]);
