@@ -157,8 +157,12 @@ bool forecast_has_room(const struct server *s)
 bool forecast_admits(struct incoming *in)
 {
     const struct reply_guess guess = guess_of(in);
-    uint32_t *bound = guess.possible > SHARD_SMALL_REPLY ? bound_of(in) : NULL;
-    const uint64_t bytes = guess.likely + (bound == NULL ? 0 : MIN(guess.possible, *bound));
+    uint64_t bytes = guess.likely;
+    uint32_t *bound = NULL;
+    if (guess.possible > SHARD_SMALL_REPLY) {
+        bound = bound_of(in);
+        bytes += MIN(guess.possible, *bound);
+    }
     in->forecast = (struct reply_forecast){bytes > SHARD_SMALL_REPLY ? bytes : 0, bound};
     return in->forecast.bytes == 0 || forecast_has_room(in->conn->server);
 }

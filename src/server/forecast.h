@@ -17,7 +17,7 @@
 #include "command/command.h"
 
 #define FORECAST_BYTES_MAX ((uint64_t)64 << 20) /* take longer to send than a round of the log */
-#define FORECAST_SCRIPTS 256 /* bounds, by a hash: scripts may share one */
+#define FORECAST_SCRIPTS 256                    /* bounds, by a hash: scripts may share one */
 
 struct incoming;
 struct server;
@@ -35,7 +35,7 @@ struct reply_forecast {
 };
 
 struct forecast {
-    uint64_t bytes; /* of all slots */
+    uint64_t bytes;                                          /* of all slots */
     uint32_t bounds[COMMAND_NUMBERS_MAX + FORECAST_SCRIPTS]; /* bytes */
 };
 

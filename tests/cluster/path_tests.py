@@ -48,7 +48,8 @@ def no_setting_names_a_place_that_a_store_takes() -> None:
         os.mkdir(cluster.nodes[0].home)
         node = stopped_with_series(cluster)
         os.symlink("node-1/state/1", cluster.directory + "/link")
-        for name, target in (("dangling", "node-1/state/2027"), ("node-1/chain", "../dangling/"), ("absolute", node.home + "/log/6379.log")):
+        for name, target in (("dangling", "node-1/state/2027"), ("node-1/chain", "../dangling/"),
+                             ("absolute", node.home + "/log/6379.log")):
             os.symlink(target, os.path.join(cluster.directory, name))
         Path(node.home, "state/1/users.acl").write_text("user default on nopass\n")
         before = contents(cluster.directory)
