@@ -90,9 +90,12 @@ def fill(client: Client) -> None:
 
 
 @contextlib.contextmanager
-def slow_node(fill_with: Callable[[Client], None], read_ms: int = 1, cache_size: str = "4mb",
+def slow_node(fill_with: Callable[[Client], None], read_ms: int | None = 1, cache_size: str = "4mb",
               steady_disk: bool = False) -> Iterator[Node]:
-    """It has no row in memory, and each read of its state takes read_ms."""
+    """It has no row in memory, and each read of its state takes read_ms.
+
+    None leaves reads to the real disk, for writes that need hundreds. Those wait only a second for a reader (prepare.c),
+    and on a busy machine any sleep takes milliseconds."""
     need_read_counts()
     with Cluster(1, namespaces=False, options=["--cache-size", cache_size], steady_disk=steady_disk) as cluster:
         cluster.form()
@@ -102,7 +105,8 @@ def slow_node(fill_with: Callable[[Client], None], read_ms: int = 1, cache_size:
         disk = BadDisk(node)
         node.start()
         cluster.wait_writable()
-        disk.set(DELAY, READ, "state/", read_ms)
+        if read_ms is not None:
+            disk.set(DELAY, READ, "state/", read_ms)
         yield node
         disk.heal()
         cluster.check_logs()
@@ -343,9 +347,8 @@ def values_just_below_a_long_read_are_rehearsed_whole() -> None:
         client.call("SADD", "members", *members)
         fill(client)
 
-    with slow_node(fill_values, cache_size="32mb") as node:
+    with slow_node(fill_values, read_ms=None, cache_size="32mb") as node:
         client = Client(node.address, 60)
-        client.call("EXISTS", *("key:%d" % i for i in range(ASKED)))  # the node learns that its disk is slow
         requests: dict[str, Callable[[object], bool]] = {
             "GET get": lambda reply: reply == value("get", size),
             "MGET mget": lambda reply: reply == [value("mget", size)],
@@ -370,9 +373,8 @@ def a_reader_scans_the_large_sources_of_a_write() -> None:
             client.call("SADD", key, *(value((key, i), size) for i in range(count)))
         fill(client)
 
-    with slow_node(fill_sources, cache_size="64mb") as node:
+    with slow_node(fill_sources, read_ms=None, cache_size="64mb") as node:
         client = Client(node.address, 60)
-        client.call("EXISTS", *("key:%d" % i for i in range(ASKED)))
 
         def write(words: str) -> None:
             assert client.call(*words.split()) == writes[words], words
