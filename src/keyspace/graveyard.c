@@ -249,6 +249,7 @@ static enum progress purge_rows(struct keyspace *k, size_t limit, size_t *seen)
         cache_cursor_seek(&cursor, buf_bytes(place));
     struct bytes key, value;
     for (; *seen < limit && cache_cursor_next(&cursor, &key, &value); ++*seen) {
+        *seen += cursor.below_is_taken ? value.size / CACHE_WORK_BYTES : 0;
         purge_row(k, g, key, remains_of(key, value));
         buf_reset(place);
         buf_append_bytes(place, key);

@@ -12,8 +12,8 @@
 #include "keyspace/keyspace.h"
 
 /* Removes up to limit rows of buried objects and databases; returns how many rows were looked at,
- * each reading of the store as several (0: nothing is buried, or it waits for a survey, a flush or
- * the end of a view). */
+ * each reading of the store and each large value from it as several (0: nothing is buried, or it
+ * waits for a survey, a flush or the end of a view). */
 size_t graveyard_purge(struct keyspace *k, size_t limit);
 /* One at a time, and none across keyspace_reload(); it reads at least about so many rows, if there
  * are. false: none is needed now. */

@@ -264,6 +264,26 @@ static void the_keys_of_a_stored_database_are_left_to_surveys(void **state)
     world_clear(&w);
 }
 
+static void a_slice_reads_few_stored_values_if_they_are_large(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, 64 << 20);
+    fill_small(&w, 1);
+    world_begin(&w, 1);
+    for (uint64_t i = 0; i < 200; i++)
+        put_key(&w, 0, i, bytes_of(ZEROS, OBJECT_WHOLE_STRING_MAX), 0);
+    world_end(&w);
+    restart(&w);
+    flush(&w, 0);
+    const uint64_t before = cache_store_work(w.cache);
+    graveyard_purge(w.k, 512);
+    assert_in_range(cache_store_work(w.cache) - before, 1, 2 * 512);
+    purge_all(&w);
+    assert_small(&w, 1);
+    world_clear(&w);
+}
+
 static void stored_deadlines_are_left_to_surveys_and_new_ones_stay(void **state)
 {
     (void)state;
@@ -435,6 +455,7 @@ int main(void)
         cmocka_unit_test(a_flush_that_is_taken_back_kills_no_version),
         cmocka_unit_test(a_purge_leaves_what_lives_and_nothing_else),
         cmocka_unit_test(the_keys_of_a_stored_database_are_left_to_surveys),
+        cmocka_unit_test(a_slice_reads_few_stored_values_if_they_are_large),
         cmocka_unit_test(stored_deadlines_are_left_to_surveys_and_new_ones_stay),
         cmocka_unit_test(an_object_that_left_a_database_before_its_flush_lives),
         cmocka_unit_test(a_flush_beside_a_survey_leaves_no_row_behind),
