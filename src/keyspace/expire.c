@@ -206,7 +206,7 @@ uint32_t expire_tell_missing(struct keyspace *k, struct expire_look look,
         seen += n.seen;
         told += n.told;
     }
-    const bool is_cut = cursor.is_paused || told >= look.missing_max;
+    const bool is_cut = cursor.is_paused || told > 0; /* a key that lacks may have many fields */
     cache_cursor_close(&cursor);
     return is_cut ? seen : look.limit;
 }

@@ -18,6 +18,10 @@ bool expire_search_goes_on(const struct keyspace *k);
  * keyspace_take_expired(); returns how many. */
 uint32_t expire_due(struct keyspace *k, uint32_t limit);
 
+/* In the count below and in missing_max, a field counts once more for so many bytes of an average
+ * one of its hash. A key's row has a bound. */
+#define EXPIRE_FIELD_BYTES 32768
+
 /* How many deadlines writes gave to keys and fields since keyspace_open(). */
 uint64_t expire_deadlines_set(const struct keyspace *k);
 /* How many fields have expired since then. */
@@ -25,8 +29,8 @@ uint64_t expire_fields_gone(const struct keyspace *k);
 
 /* Tells the rows that expire_due(limit) would read from the store at now_ms, of up to missing_max
  * keys and fields; missing may be NULL. Fields are told once their key is there. Returns a limit
- * with which it reads no others, and passes few rows that are gone: limit itself, unless there are
- * more. */
+ * with which it reads no others, and passes few rows that are gone: limit itself, if there are
+ * no more and none is lacking. */
 struct expire_look {
     uint64_t now_ms;
     uint32_t limit, missing_max;

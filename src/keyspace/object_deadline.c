@@ -74,6 +74,11 @@ uint64_t object_field_deadline(struct object *o, struct bytes field)
     return get_be64(value.data);
 }
 
+static uint32_t field_weight(const struct object *o)
+{
+    return 1 + (uint32_t)(o->items_bytes / MAX(o->count, 1) / EXPIRE_FIELD_BYTES);
+}
+
 void object_set_field_deadline(struct object *o, struct bytes field, uint64_t deadline_ms)
 {
     CHECK(o->type == TYPE_HASH);
@@ -88,7 +93,7 @@ void object_set_field_deadline(struct object *o, struct bytes field, uint64_t de
         uint8_t value[DEADLINE_SIZE];
         put_be64(value, deadline_ms);
         object_put(o, SPACE_DEADLINE, field, bytes_of(value, sizeof(value)));
-        o->keyspace->deadlines_set++;
+        o->keyspace->deadlines_set += field_weight(o);
     }
     if ((old == 0) != (deadline_ms == 0))
         count_timed(o, old == 0);
@@ -277,7 +282,7 @@ struct due_told object_tell_due(struct object *o, struct expire_look look,
         const bool lacks_value = rows_tell_missing(o, SPACE_FIELD, field, missing);
         const bool lacks_deadline = rows_tell_missing(o, SPACE_DEADLINE, field, missing);
         n.seen++;
-        n.told += lacks_value || lacks_deadline;
+        n.told += lacks_value ? field_weight(o) : lacks_deadline;
     }
     object_cursor_close(&cursor);
     return n;

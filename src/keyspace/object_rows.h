@@ -66,7 +66,7 @@ bool object_is_all_due(struct object *o);
 uint32_t object_delete_due(struct object *o, uint32_t limit);
 /* Of a timed hash in rows: tells the rows of the fields that expiry would delete one by one. */
 struct due_told {
-    uint32_t seen, told; /* fields; those of which a row is lacking */
+    uint32_t seen, told; /* fields; those of which a row is lacking, as missing_max counts */
 };
 struct due_told object_tell_due(struct object *o, struct expire_look look,
                                 const struct missing_rows *missing);

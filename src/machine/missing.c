@@ -179,7 +179,7 @@ struct entry_missing machine_tell_entry_missing(struct machine *m, struct bytes 
         limit = MAX(limit, due_limit(&r));
     }
     arena_reset(&m->arena);
-    const struct expire_look look = {head.clock_ms, .limit = limit, .missing_max = limit};
+    const struct expire_look look = {head.clock_ms, .limit = limit, .missing_max = UINT32_MAX};
     if (limit > 0 && is_next)
         expire_tell_missing(m->keyspace, look, missing);
     told.is_whole = limit == 0 || is_next;

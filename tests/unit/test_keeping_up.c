@@ -92,6 +92,59 @@ static void without_writers_few_keys_of_files_expire_at_once(void **state)
     sw_clear(&w);
 }
 
+enum { LARGE_FIELD_BYTES = 256 << 10 };
+
+/* They are due in a minute. */
+static void set_large_fields(struct sw_world *w, int count)
+{
+    static const uint8_t zeros[LARGE_FIELD_BYTES];
+    struct bytes args[32];
+    const struct request r = sw_words("HSETEX hash PX 60000 FIELDS 1 field value", 0, args);
+    for (int field = 0; field < count; field++) {
+        args[6] = bytes_of(&field, sizeof(field));
+        args[7] = bytes_of(zeros, sizeof(zeros));
+        assert_true(shard_write(w->shard, &r, NULL));
+        sw_settle(w);
+    }
+}
+
+static uint64_t fields_gone(struct sw_world *w)
+{
+    return expire_fields_gone(shard_keyspace(w->shard));
+}
+
+static void few_large_fields_of_files_expire_at_once(void **state)
+{
+    (void)state;
+    enum { FIELDS = 100 };
+    struct sw_world w;
+    begin(&w);
+    set_large_fields(&w, FIELDS);
+    forget_rows(&w);
+    measure_reads(&w, 0);
+    w.wall_ms += 60000;
+    w.now_us += 60000000;
+    for (int round = 0; round < 2 * ROUNDS; round++) {
+        const uint64_t before = fields_gone(&w);
+        pass_round(&w);
+        assert_in_range(fields_gone(&w) - before, 0, (8 << 20) / LARGE_FIELD_BYTES);
+    }
+    assert_int_equal(fields_gone(&w), FIELDS);
+    sw_clear(&w);
+}
+
+/* Else the timer would fall behind who writes them. */
+static void deadlines_of_large_fields_count_as_their_expiry_does(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin(&w);
+    set_large_fields(&w, 10);
+    const uint64_t of_key = 1, of_field = 1 + LARGE_FIELD_BYTES / EXPIRE_FIELD_BYTES;
+    assert_int_equal(expire_deadlines_set(shard_keyspace(w.shard)), of_key + 10 * of_field);
+    sw_clear(&w);
+}
+
 static uint64_t passed(struct sw_world *w)
 {
     struct cache_stats stats;
@@ -325,6 +378,8 @@ int main(void)
         cmocka_unit_test(keys_expire_as_fast_as_they_are_written),
         cmocka_unit_test(fields_expire_as_fast_as_they_are_written),
         cmocka_unit_test(without_writers_few_keys_of_files_expire_at_once),
+        cmocka_unit_test(few_large_fields_of_files_expire_at_once),
+        cmocka_unit_test(deadlines_of_large_fields_count_as_their_expiry_does),
         cmocka_unit_test(a_leader_passes_deadlines_that_have_gone_in_slices),
         cmocka_unit_test(a_follower_passes_them_before_an_entry_comes),
         cmocka_unit_test(rows_are_purged_as_fast_as_they_are_buried),
