@@ -11,8 +11,8 @@
  * So that clients who do read are not closed, replies are made at the pace at which they leave:
  * above OUTLET_BYTES_PACED, large reads and late replies wait (shard_hold_large_reads). They do not
  * wait for clients that take next to nothing: then the pace is given up until there is room.
- * Late replies wait only while more than OUTLET_BYTES_MAX can leave without them. Writes that will
- * return large values wait before the log (forecast.h). */
+ * Late replies wait only while more than OUTLET_BYTES_MAX can leave without them. Requests of the
+ * log that will return large values wait before it (forecast.h). */
 
 #ifndef SERVER_OUTLET_H
 #define SERVER_OUTLET_H
