@@ -101,6 +101,9 @@ void stream_node_delete(struct stream *s, const struct stream_node *n);
 /* The node in which entry id is or would be, from a copy of its row. */
 bool stream_node_find(struct stream *s, struct stream_id id, struct stream_node *n,
                       struct buf *row);
+/* The same, and charged as that, where the node is likely to begin with id. */
+bool stream_node_find_begun(struct stream *s, struct stream_id id, struct stream_node *n,
+                            struct buf *row);
 /* The next one of a cursor over SPACE_NODE. */
 bool stream_node_next(struct object_cursor *cursor, struct stream_node *n);
 /* Sets is_held of the node in which entry id is or would be. Save the stream. */

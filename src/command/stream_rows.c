@@ -317,6 +317,21 @@ bool stream_node_find(struct stream *s, struct stream_id id, struct stream_node 
     return found;
 }
 
+bool stream_node_find_begun(struct stream *s, struct stream_id id, struct stream_node *n,
+                            struct buf *row)
+{
+    uint8_t key[STREAM_ID_SIZE];
+    struct bytes value;
+    const struct bytes subkey = stream_id_encode(id, key);
+    const uint64_t touched = keyspace_touched(s->object.keyspace);
+    if (s->node_count > 0 && object_get(&s->object, SPACE_NODE, subkey, &value)) {
+        node_keep(subkey, value, n, row);
+        return true;
+    }
+    keyspace_set_touched(s->object.keyspace, touched);
+    return stream_node_find(s, id, n, row);
+}
+
 void stream_node_hold(struct stream *s, struct stream_id id, bool is_held)
 {
     struct buf row = {0};

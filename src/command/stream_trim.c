@@ -21,26 +21,44 @@ bool stream_trim_takes_node(const struct stream *s, const struct stream_trim *t,
                                 : stream_id_compare(n->last, t->minid) < 0;
 }
 
-/* Deletes the first entries, up to count: those that t wants, or, where it is NULL, all. */
-static uint64_t delete_first(struct stream *s, const struct stream_trim *t, uint64_t count)
-{
-    uint8_t key[STREAM_ID_SIZE];
+/* One walk for all entries that a trim deletes: where nodes have few, a seek for each node would
+ * cost more than they do. */
+struct front {
     struct object_cursor cursor;
     struct bytes subkey, value;
+    bool is_open, has_entry;
+};
+
+/* Scripts pay as for such a seek, which older versions make. */
+static void come_to_first(struct stream *s, struct front *f)
+{
+    uint8_t key[STREAM_ID_SIZE];
+    if (f->is_open) {
+        keyspace_touch(s->object.keyspace, f->has_entry);
+        return;
+    }
+    object_seek(&s->object, &f->cursor, SPACE_ENTRY, stream_id_encode(s->first, key), FORWARD);
+    f->is_open = true;
+    f->has_entry = object_next(&f->cursor, &f->subkey, &f->value);
+}
+
+/* Deletes the first entries, up to count: those that t wants, or, where it is NULL, all. */
+static uint64_t delete_first(struct stream *s, struct front *f, const struct stream_trim *t,
+                             uint64_t count)
+{
+    uint8_t key[STREAM_ID_SIZE];
     uint64_t deleted = 0;
-    object_seek(&s->object, &cursor, SPACE_ENTRY, stream_id_encode(s->first, key), FORWARD);
+    come_to_first(s, f);
     s->first = STREAM_ID_MIN;
-    while (object_next(&cursor, &subkey, &value)) {
-        const struct stream_id id = stream_id_decode(subkey);
+    for (; f->has_entry; f->has_entry = object_next(&f->cursor, &f->subkey, &f->value)) {
+        const struct stream_id id = stream_id_decode(f->subkey);
         if (deleted == count || (t != NULL && !stream_trim_takes(s, t, id))) {
             s->first = id;
             break;
         }
-        object_del_known(&s->object, SPACE_ENTRY, stream_id_encode(id, key), value);
+        object_del_known(&s->object, SPACE_ENTRY, stream_id_encode(id, key), f->value);
         deleted++;
     }
-    object_cursor_read_ahead(&cursor, 0);
-    object_cursor_close(&cursor);
     return deleted;
 }
 
@@ -114,8 +132,11 @@ uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
 {
     struct buf row = {0};
     struct stream_node n;
+    struct front front;
     uint64_t deleted = 0;
-    while (!is_short_enough(s, t) && stream_node_find(s, s->first, &n, &row)) {
+    front.is_open = false; /* its cursor is large, and most appends trim nothing */
+    while (!is_short_enough(s, t) &&
+           (deleted == 0 ? stream_node_find : stream_node_find_begun)(s, s->first, &n, &row)) {
         if (t->limit > 0 && deleted + n.count > t->limit)
             break;
         if (stream_trim_takes_node(s, t, &n)) {
@@ -124,7 +145,7 @@ uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
                 if (deleted > 0)
                     continue;
             }
-            const uint64_t gone = delete_first(s, NULL, n.count);
+            const uint64_t gone = delete_first(s, &front, NULL, n.count);
             CHECK(gone == n.count);
             deleted += gone;
             stream_node_delete(s, &n);
@@ -133,7 +154,7 @@ uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
         if (t->approximate)
             break;
         const bool may_overlap = s->level >= STREAM_LEVEL_OVERLAP;
-        const uint64_t gone = delete_first(s, t, may_overlap ? n.count : UINT64_MAX);
+        const uint64_t gone = delete_first(s, &front, t, may_overlap ? n.count : UINT64_MAX);
         n.count -= (uint32_t)gone;
         n.deleted += (uint32_t)gone;
         deleted += gone;
@@ -143,6 +164,10 @@ uint64_t stream_trim(struct stream *s, const struct stream_trim *t)
             stream_node_put(s, &n);
         if (n.count > 0 || !may_overlap)
             break;
+    }
+    if (front.is_open) {
+        object_cursor_read_ahead(&front.cursor, 0);
+        object_cursor_close(&front.cursor);
     }
     buf_clear(&row);
     uint8_t key[STREAM_ID_SIZE];

@@ -483,6 +483,37 @@ static void passing_over_held_nodes_changes_no_reply(void **state)
     world_close(&passing);
 }
 
+/* Scripts pay for what is touched: all versions must count alike. The figures are those of a walk
+ * that begins anew at each node. */
+static void trimming_is_charged_as_by_older_versions(void **state)
+{
+    (void)state;
+    static const char *const trims[] = {"MAXLEN 195", "MAXLEN ~ 150",  "MINID 77",
+                                        "MINID 79",   "MINID ~ 200 LIMIT 30", "MAXLEN 3",
+                                        "MAXLEN 0"};
+    static const struct {
+        int node_entries;
+        uint64_t touched[ARRAY_COUNT(trims)];
+    } cases[] = {{1, {50, 225, 52, 7, 151, 530, 14}},
+                 {4, {29, 128, 33, 5, 88, 305, 8}},
+                 {100, {23, 1, 113, 5, 42, 240, 8}}};
+    for (size_t c = 0; c < ARRAY_COUNT(cases); c++) {
+        struct world w;
+        world_open(&w, CACHE_BYTES);
+        run(&w, "CONFIG SET stream-node-max-entries %d", cases[c].node_entries);
+        for (int i = 1; i <= 240; i++)
+            run(&w, "XADD s %d f v", i);
+        for (int i = 1; i <= 240; i += 7) /* also first entries of nodes */
+            run(&w, "XDEL s %d", i);
+        for (size_t i = 0; i < ARRAY_COUNT(trims); i++) {
+            const uint64_t before = keyspace_touched(w.keyspace);
+            run(&w, "XTRIM s %s", trims[i]);
+            assert_int_equal(keyspace_touched(w.keyspace) - before, cases[c].touched[i]);
+        }
+        world_close(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -497,6 +528,7 @@ int main(void)
         cmocka_unit_test(what_is_too_much_is_refused),
         cmocka_unit_test(trimming_passes_a_node_whose_last_id_was_taken_back),
         cmocka_unit_test(passing_over_held_nodes_changes_no_reply),
+        cmocka_unit_test(trimming_is_charged_as_by_older_versions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
