@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "command/far_walk.h"
 #include "command/long_read.h"
 #include "command/rehearsal.h"
 #include "command/room.h"
@@ -284,7 +285,7 @@ static bool parse_erasure(struct exec *x, struct object *o, struct ranges *r)
            !are_all(r, o);
 }
 
-static bool erasure_goes_far(struct exec *x, struct object *o)
+static bool erasure_goes_far(struct exec *x, struct object *o, struct far_way *)
 {
     struct ranges r;
     uint64_t indexes = 0;
@@ -295,7 +296,7 @@ static bool erasure_goes_far(struct exec *x, struct object *o)
     return far_walk_is_long(o, MIN(indexes, object_count(o)));
 }
 
-static void erasure_walk(struct exec *x, struct object *o)
+static void erasure_walk(struct exec *x, struct object *o, const struct far_way *)
 {
     struct ranges r;
     struct ranges_walk w;
@@ -309,7 +310,7 @@ static void erasure_walk(struct exec *x, struct object *o)
     within_end(&w);
 }
 
-static const struct far_walk far_erasure = {erasure_goes_far, erasure_walk};
+static const struct far_walk far_erasure = {.is_likely = erasure_goes_far, .run = erasure_walk};
 
 const struct command array_range_commands[] = {
     {.name = "ardelrange", .run = ardelrange, .arity = -4, .level = ARRAY_LEVEL,

@@ -129,7 +129,7 @@ typedef void command_run(struct exec *x);
  * that readers fetch them (object_probe_begin). Only the number of arguments has been checked.
  * Replies go nowhere. */
 typedef void command_probe(struct exec *x, struct object *o);
-struct far_walk; /* rehearsal.h */
+struct far_walk; /* far_walk.h */
 
 /* Which arguments name fields or members: every step-th from the end, where the last has so many
  * behind it, and none before first. Step 0: the one at first. A hint, for reading their rows early:

@@ -233,6 +233,22 @@ static void probe_multi(struct exec *x, struct object *o)
         list_probe(o, m.at_second ? LIST_RIGHT : LIST_LEFT);
 }
 
+static bool pop_goes_far(struct exec *x, struct object *o, struct far_way *way)
+{
+    return list_pop_goes_far(o, x->command->run == lpop ? LIST_LEFT : LIST_RIGHT, pop_count(x),
+                             way);
+}
+
+static bool multi_pop_goes_far(struct exec *x, struct object *o, struct far_way *way)
+{
+    struct multi_pop m;
+    return multi_pop_parse(x, (uint32_t)x->command->keys[0].begin_at, ends, &m) &&
+           list_pop_goes_far(o, m.at_second ? LIST_RIGHT : LIST_LEFT, m.count, way);
+}
+
+static const struct far_walk far_pop = {.is_likely = pop_goes_far, .run = list_pop_walk};
+static const struct far_walk far_multi = {.is_likely = multi_pop_goes_far, .run = list_pop_walk};
+
 /* --- elements by index ------------------------------------------------------------------------ */
 
 /* LLEN key */
@@ -287,7 +303,7 @@ const struct command list_commands[] = {
          CMD_MOVABLE_KEYS,
      .keys = {KEY_COUNTED(2, KEY_RW | KEY_ACCESS | KEY_DELETE)},
      .probe = probe_multi,
-     .write_walks = 7,
+     .write_walks = 7, .far_walk = &far_multi,
      .acl = ACL_LIST, .group = "list", .since = "7.0.0", .complexity = "O(N+M)",
      .makes_much = 1,
      .summary = "Pops from the first list that has elements, or waits."},
@@ -312,14 +328,14 @@ const struct command list_commands[] = {
     {.name = "lmpop", .run = lmpop, .arity = -4, .flags = CMD_WRITE | CMD_MOVABLE_KEYS,
      .keys = {KEY_COUNTED(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
      .probe = probe_multi,
-     .write_walks = 6,
+     .write_walks = 6, .far_walk = &far_multi,
      .acl = ACL_LIST, .group = "list", .since = "7.0.0", .complexity = "O(N+M)",
      .makes_much = 1,
      .summary = "Pops from the first list that has elements."},
     {.name = "lpop", .run = lpop, .arity = -2, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
      .probe = probe_left,
-     .write_walks = 3,
+     .write_walks = 3, .far_walk = &far_pop,
      .acl = ACL_LIST, .group = "list", .since = "1.0.0", .complexity = "O(N)",
      .makes_much = 3,
      .summary = "Pops the first elements."},
@@ -339,7 +355,7 @@ const struct command list_commands[] = {
     {.name = "rpop", .run = rpop, .arity = -2, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
      .probe = probe_right,
-     .write_walks = 3,
+     .write_walks = 3, .far_walk = &far_pop,
      .acl = ACL_LIST, .group = "list", .since = "1.0.0", .complexity = "O(N)",
      .makes_much = 3,
      .summary = "Pops the last elements."},

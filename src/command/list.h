@@ -12,6 +12,7 @@
 #define COMMAND_LIST_H
 
 #include "command/args.h"
+#include "command/far_walk.h"
 
 #define LIST_STEP ((uint64_t)1 << 20)
 /* Feature level from which on a list that is too large to be written anew keeps its holes, and
@@ -29,6 +30,10 @@ void list_push(struct exec *x, struct object *list, enum list_end end, struct by
 struct bytes list_peek(struct object *list, enum list_end end);
 /* The same for a command_probe. */
 void list_probe(struct object *o, enum list_end end);
+/* For the far_walk of a write that takes count elements at an end. */
+bool list_pop_goes_far(const struct object *o, enum list_end end, uint64_t count,
+                       struct far_way *way);
+void list_pop_walk(struct exec *x, struct object *o, const struct far_way *way);
 /* Within a probe: the elements near an end that memory has hold value so many times. */
 bool list_has_near(struct object *list, enum list_end end, struct bytes value, uint64_t times);
 /* Takes the element at an end away. */

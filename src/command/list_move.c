@@ -231,6 +231,15 @@ static void probe_source(struct exec *x, struct object *o)
         list_probe(o, arg_is(x, 3, "left") ? LIST_LEFT : LIST_RIGHT);
 }
 
+static bool move_goes_far(struct exec *x, struct object *o, struct far_way *way)
+{
+    struct list_move m;
+    return way->key == 1 && parse_list_move(x, x->command->run == lmovem ? 5 : 6, &m) &&
+           (!m.exactly || m.count <= object_count(o)) && list_pop_goes_far(o, m.from, m.count, way);
+}
+
+static const struct far_walk far_move = {.is_likely = move_goes_far, .run = list_pop_walk};
+
 const struct command list_move_commands[] = {
     {.name = "blmove", .run = blmove, .arity = 6, .flags = CMD_WRITE | CMD_DENY_OOM |
          CMD_NO_SCRIPT | CMD_BLOCKING,
@@ -242,7 +251,7 @@ const struct command list_move_commands[] = {
      .flags = CMD_WRITE | CMD_DENY_OOM | CMD_BLOCKING,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE), KEY(2, KEY_RW | KEY_INSERT)},
      .probe = probe_source,
-     .write_walks = 7,
+     .write_walks = 7, .far_walk = &far_move,
      .acl = ACL_LIST, .group = "list", .since = "8.10.0", .complexity = "O(N)",
      .makes_much = 9,
      .summary = "Moves several elements between lists, or waits for them."},
@@ -262,7 +271,7 @@ const struct command list_move_commands[] = {
      .flags = CMD_WRITE | CMD_DENY_OOM,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE), KEY(2, KEY_RW | KEY_INSERT)},
      .probe = probe_source,
-     .write_walks = 6,
+     .write_walks = 6, .far_walk = &far_move,
      .acl = ACL_LIST, .group = "list", .since = "8.10.0", .complexity = "O(N)",
      .makes_much = 8,
      .summary = "Moves several elements from one list to another."},

@@ -239,6 +239,19 @@ void list_probe(struct object *o, enum list_end end)
         object_get(o, SPACE_ELEMENT, subkey_of_end(o, end), &value);
 }
 
+bool list_pop_goes_far(const struct object *o, enum list_end end, uint64_t count,
+                       struct far_way *way)
+{
+    return o->type == TYPE_LIST &&
+           far_way_set(way, o, subkey_of_end(o, end), end == LIST_LEFT ? FORWARD : BACKWARD, count);
+}
+
+void list_pop_walk(struct exec *x, struct object *o, const struct far_way *way)
+{
+    if (o->type == TYPE_LIST)
+        far_way_go(x, o, SPACE_ELEMENT, way);
+}
+
 bool list_has_near(struct object *list, enum list_end end, struct bytes value, uint64_t times)
 {
     const struct ends e = ends_of(list);

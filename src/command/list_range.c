@@ -110,7 +110,7 @@ static uint64_t kept_by_ltrim(struct exec *x, const struct object *o, uint64_t *
     return elements_range(object_count(o), first, last, from);
 }
 
-static bool ltrim_goes_far(struct exec *x, struct object *o)
+static bool ltrim_goes_far(struct exec *x, struct object *o, struct far_way *)
 {
     uint64_t from;
     const uint64_t kept = kept_by_ltrim(x, o, &from);
@@ -129,7 +129,7 @@ static void pass(struct exec *x, struct object *list, uint64_t index, enum direc
     object_cursor_close(&cursor);
 }
 
-static void ltrim_walk(struct exec *x, struct object *o)
+static void ltrim_walk(struct exec *x, struct object *o, const struct far_way *)
 {
     uint64_t from;
     const uint64_t kept = kept_by_ltrim(x, o, &from), count = object_count(o);
@@ -269,7 +269,7 @@ static bool count_of_search(struct exec *x, const struct object *o, int64_t *num
 }
 
 /* The last flush lacks what was pushed since: a search for that would go through all of it. */
-static bool search_goes_far(struct exec *x, struct object *o)
+static bool search_goes_far(struct exec *x, struct object *o, struct far_way *)
 {
     int64_t number;
     if (!count_of_search(x, o, &number))
@@ -278,7 +278,7 @@ static bool search_goes_far(struct exec *x, struct object *o)
            !list_has_near(o, number < 0 ? LIST_RIGHT : LIST_LEFT, x->args[3], limit_of(number));
 }
 
-static void search_walk(struct exec *x, struct object *o)
+static void search_walk(struct exec *x, struct object *o, const struct far_way *)
 {
     struct object_cursor cursor;
     struct bytes value;
@@ -375,8 +375,8 @@ static void lpos(struct exec *x)
     object_close(&list);
 }
 
-static const struct far_walk far_trim = {ltrim_goes_far, ltrim_walk};
-static const struct far_walk far_search = {search_goes_far, search_walk};
+static const struct far_walk far_trim = {.is_likely = ltrim_goes_far, .run = ltrim_walk};
+static const struct far_walk far_search = {.is_likely = search_goes_far, .run = search_walk};
 
 const struct command list_range_commands[] = {
     {.name = "linsert", .run = linsert, .arity = 5, .flags = CMD_WRITE | CMD_DENY_OOM,

@@ -20,6 +20,7 @@ libcommand_a_SOURCES += %D%/array.h %D%/array.c %D%/array_rows.c %D%/array_range
 	%D%/array_ring.c %D%/array_search.c %D%/regex.h %D%/regex.c %D%/rdb_array.c
 libcommand_a_SOURCES += %D%/geohash.h %D%/geohash.c %D%/geo_order.h %D%/geo_order.c
 libcommand_a_SOURCES += %D%/stream.h %D%/stream_rows.c %D%/stream_trim.c %D%/long_read.h %D%/long_read.c \
+	%D%/far_walk.h %D%/far_walk.c \
 	%D%/rehearsal.h %D%/rehearsal.c %D%/stream_group.h \
 	%D%/stream_group_rows.c %D%/stream_group.c %D%/stream_info.c %D%/stream_pending.c \
 	%D%/stream_refs.h %D%/stream_refs.c \

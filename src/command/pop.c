@@ -9,6 +9,14 @@ bool may_pop(struct exec *x, const struct object *o, uint64_t count)
     return count == object_count(o) || may_write_rows(x, count);
 }
 
+uint64_t pop_count(const struct exec *x)
+{
+    int64_t count = 1;
+    if (x->arg_count > 3 || (x->arg_count == 3 && !bytes_to_int64(x->args[2], &count)))
+        return 0;
+    return (uint64_t)MAX(count, 0);
+}
+
 bool multi_pop_parse(struct exec *x, uint32_t n, const char *const words[static 2],
                      struct multi_pop *m)
 {

@@ -8,6 +8,9 @@
 /* Whether so many elements may be popped: all of them are one row. False: it replied. */
 bool may_pop(struct exec *x, const struct object *o, uint64_t count);
 
+/* Of "key [count]", unchecked; 0: the command fails. */
+uint64_t pop_count(const struct exec *x);
+
 struct multi_pop {
     uint32_t key, key_count; /* args[key] is the first of the keys */
     bool at_second;          /* the end: the second word */

@@ -6,6 +6,7 @@
 
 #include "base/panic.h"
 #include "base/prng.h"
+#include "command/far_walk.h"
 #include "command/keyspec.h"
 #include "command/long_read.h"
 #include "command/room.h"
@@ -17,7 +18,6 @@
 /* A byte of a reply is charged twice, and each element besides: all that is not long fits. */
 #define MADE_MAX (3 * LONG_READ_BYTES)
 #define SCANNED_TIMES 8 /* a look-up takes as long as so many steps of a walk */
-#define FAR_WALK_BYTES (FAR_KEY_BYTES / 4)
 
 struct rehearsal {
     bool (*is_wanted)(void *context);
@@ -29,7 +29,7 @@ struct rehearsal {
     uint64_t long_work; /* by which it has ended early (long_read_work_of()); 0: no scan */
     struct buf rows;    /* cache_record() */
     struct slot_keys slot;
-    bool is_far_walk;
+    struct far_way way; /* key 0: it is no far walk */
     uint32_t tag;
     uint32_t db, level, arg_count;
     struct bytes args[]; /* their bytes follow */
@@ -72,17 +72,12 @@ static bool has_small_keys(struct exec *x)
     return are_small;
 }
 
-bool far_walk_is_long(const struct object *o, uint64_t count)
-{
-    return count * (o->size_bytes / MAX(object_count(o), 1)) >= FAR_WALK_BYTES;
-}
-
-static void walk_far(struct exec *x)
+static void walk_far(struct exec *x, const struct far_way *way)
 {
     struct object o;
     keyspace_delete_spans(x->keyspace, true); /* it decides which way a write takes */
-    if (object_open(x->keyspace, x->db, x->args[1], &o))
-        x->command->far_walk->run(x, &o);
+    if (object_open(x->keyspace, x->db, x->args[way->key], &o))
+        x->command->far_walk->run(x, &o, way);
     object_close(&o);
 }
 
@@ -117,8 +112,8 @@ static void run_on(struct rehearsal *r, struct keyspace *keyspace)
         .long_rows = r->long_rows,
         .rehearsal = r,
     };
-    if (r->is_far_walk) {
-        walk_far(&x);
+    if (r->way.key > 0) {
+        walk_far(&x, &r->way);
     } else if (r->command->walks) {
         r->command->run(&x);
         if (!x.is_taken && room_is_over(&x))
@@ -184,16 +179,16 @@ void rehearsal_want_scan(struct rehearsal *r)
     r->long_work = r->long_rows;
 }
 
-void rehearsal_want_far_walk(struct rehearsal *r)
+void rehearsal_want_far_walk(struct rehearsal *r, const struct far_way *way)
 {
-    CHECK(r->command->far_walk != NULL);
-    r->is_far_walk = true;
+    CHECK(r->command->far_walk != NULL && way->key > 0);
+    r->way = *way;
 }
 
 bool rehearsal_far_key(const struct rehearsal *r, struct bytes *name)
 {
-    *name = r->is_far_walk ? r->args[1] : BYTES_NONE;
-    return r->is_far_walk;
+    *name = r->way.key > 0 ? r->args[r->way.key] : BYTES_NONE;
+    return r->way.key > 0;
 }
 
 bool rehearsal_end_long(struct exec *x, uint64_t work)

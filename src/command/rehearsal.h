@@ -20,21 +20,7 @@ static inline bool reads_much(const struct command *c, const struct bytes *args,
     return c->reads_much != NULL && c->reads_much(args, count);
 }
 
-/* Of a write that may go through any part of its key, argument 1. Where the write itself cannot be
- * rehearsed, its walk alone is, before the log. Both get keys of any type and unchecked arguments;
- * replies go nowhere. */
-struct far_walk {
-    /* Within a probe of the key as it is now: the walk may come to many rows of the last flush. */
-    bool (*is_likely)(struct exec *x, struct object *o);
-    /* Reads those rows, while rehearsal_goes_on(). */
-    void (*run)(struct exec *x, struct object *o);
-};
-
-#define FAR_KEY_BYTES ((uint64_t)256 << 10) /* a smaller key takes a few reads of the disk */
-
-/* So many elements of o are likely to take more than a few. */
-bool far_walk_is_long(const struct object *o, uint64_t count);
-
+struct far_way; /* far_walk.h */
 struct kv;
 struct rehearsal;
 
@@ -59,7 +45,7 @@ void rehearsal_scan(const struct rehearsal *r, struct kv *state, bool (*is_wante
 /* Before the run: rehearsal_scan() reads the keys also if the read is not long. */
 void rehearsal_want_scan(struct rehearsal *r);
 /* Before the run: it is of the command's far_walk. */
-void rehearsal_want_far_walk(struct rehearsal *r);
+void rehearsal_want_far_walk(struct rehearsal *r, const struct far_way *way);
 /* The name of the key of such a one; false: it is another. */
 bool rehearsal_far_key(const struct rehearsal *r, struct bytes *name);
 /* For RANDOMKEY: the slot that it will draw, which the files alone do not tell. */

@@ -361,6 +361,26 @@ static void xtrim(struct exec *x)
     object_close(&s.object);
 }
 
+/* What ACKED takes depends on the groups, and is often nothing. */
+static bool trim_goes_far(struct exec *x, struct object *o, struct far_way *way)
+{
+    struct add a;
+    const bool is_add = x->command->run == xadd;
+    return parse_add(x, &a, is_add) && a.refs != REFS_ACKED &&
+           stream_trim_goes_far(o, &a.trim, is_add, way);
+}
+
+static void trim_walk(struct exec *x, struct object *o, const struct far_way *way)
+{
+    struct add a;
+    if (parse_add(x, &a, x->command->run == xadd))
+        stream_trim_walk(x, o, &a.trim, a.refs == REFS_DELETED, way);
+}
+
+static const struct far_walk far_trim = {.is_likely = trim_goes_far, .run = trim_walk};
+static const struct far_walk far_add = {
+    .is_likely = trim_goes_far, .run = trim_walk, .is_seldom = true};
+
 /* XDEL key id ... -> how many there were */
 static void xdel(struct exec *x)
 {
@@ -513,7 +533,7 @@ const struct command stream_commands[] = {
      .keys = {KEY(1, KEY_RW | KEY_UPDATE,
          .note = "UPDATE instead of INSERT because of the optional trimming feature")},
      .probe = stream_probe_append,
-     .write_walks = 7,
+     .write_walks = 7, .far_walk = &far_add,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
      .summary = "Adds an entry to a stream.", .tips = "nondeterministic_output"},
     {.name = "xdel", .run = xdel, .arity = -3, .flags = CMD_WRITE | CMD_FAST,
@@ -540,7 +560,7 @@ const struct command stream_commands[] = {
      .summary = "Sets a stream's last id."},
     {.name = "xtrim", .run = xtrim, .arity = -4, .flags = CMD_WRITE,
      .keys = {KEY(1, KEY_RW | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_trim,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(N)",
      .summary = "Cuts old entries off.", .tips = "nondeterministic_output"},
     {.name = NULL},

@@ -2,7 +2,9 @@
 
 #include "command/stream_probe.h"
 
+#include "command/rehearsal.h"
 #include "command/stream_group.h"
+#include "keyspace/object_span.h"
 
 /* s borrows o's memory, and is not closed. */
 static bool as_stream(const struct object *o, struct stream *s)
@@ -74,4 +76,93 @@ void stream_probe_delivery(struct exec *x, struct object *o)
     struct stream_group g;
     if (as_stream(o, &s) && group_find(&s, x->args[2], &g) && stream_id_compare(g.last, s.last) < 0)
         probe_entry(&s, s.last);
+}
+
+/* --- far walks -------------------------------------------------------------------------------- */
+
+/* How many entries would lie before id, had they come at an even rate. */
+static uint64_t guess_before(const struct stream *s, struct stream_id id)
+{
+    const uint64_t count = object_count(&s->object);
+    if (stream_id_compare(id, s->first) <= 0)
+        return 0;
+    if (stream_id_compare(id, s->last) > 0)
+        return count;
+    const double part = s->first.ms == s->last.ms
+                            ? (double)(id.seq - s->first.seq) / (double)(s->last.seq - s->first.seq)
+                            : (double)(id.ms - s->first.ms) / (double)(s->last.ms - s->first.ms);
+    return (uint64_t)(part * (double)count);
+}
+
+static bool goes_far_from(const struct stream *s, struct stream_id id, uint64_t count,
+                          struct far_way *way)
+{
+    uint8_t key[STREAM_ID_SIZE];
+    return far_way_set(way, &s->object, stream_id_encode(stream_id_max(id, s->first), key), FORWARD,
+                       count);
+}
+
+bool stream_delivery_goes_far(struct object *o, struct bytes group, uint64_t count,
+                              struct far_way *way)
+{
+    struct stream s;
+    struct stream_group g;
+    if (!as_stream(o, &s) || !group_find(&s, group, &g) || stream_id_compare(g.last, s.last) >= 0)
+        return false;
+    const uint64_t lag = g.entries_read != ENTRIES_READ_UNKNOWN
+                             ? s.added - (uint64_t)g.entries_read
+                             : object_count(o) - guess_before(&s, g.last);
+    return goes_far_from(&s, g.last, count > 0 ? count : UINT64_MAX, way) &&
+           far_walk_is_long(o, MIN(lag, way->count));
+}
+
+void stream_delivery_walk(struct exec *x, struct object *o, const struct far_way *way)
+{
+    if (o->type == TYPE_STREAM)
+        far_way_go(x, o, SPACE_ENTRY, way);
+}
+
+bool stream_trim_goes_far(struct object *o, const struct stream_trim *t, bool is_routine,
+                          struct far_way *way)
+{
+    struct stream s;
+    if (t->by == TRIM_NONE || !as_stream(o, &s))
+        return false;
+    uint64_t most = object_count(o);
+    if (t->by == TRIM_MAXLEN)
+        most -= MIN(most, t->maxlen);
+    else if (stream_id_compare(t->minid, s.first) <= 0 ||
+             (is_routine && !far_walk_is_long(o, guess_before(&s, t->minid))))
+        return false;
+    return goes_far_from(&s, s.first, t->limit > 0 ? MIN(most, t->limit) : most, way);
+}
+
+/* Reads the nodes on the way, and returns how many entries they have. */
+static uint64_t pass_nodes(struct exec *x, struct object *o, const struct stream_trim *t,
+                           const struct far_way *way)
+{
+    uint8_t key[STREAM_ID_SIZE];
+    struct object_cursor cursor;
+    struct stream_node n;
+    uint64_t entries = 0;
+    object_seek(o, &cursor, SPACE_NODE, bytes_of(way->from, way->from_size), BACKWARD);
+    const struct stream_id first = stream_node_next(&cursor, &n) ? n.first : STREAM_ID_MIN;
+    object_cursor_close(&cursor);
+    object_seek(o, &cursor, SPACE_NODE, stream_id_encode(first, key), FORWARD);
+    while (entries < way->count && rehearsal_goes_on(x) && stream_node_next(&cursor, &n) &&
+           (t->by == TRIM_MAXLEN || stream_id_compare(n.first, t->minid) < 0))
+        entries += n.count;
+    object_cursor_close(&cursor);
+    return MIN(entries, way->count);
+}
+
+void stream_trim_walk(struct exec *x, struct object *o, const struct stream_trim *t,
+                      bool takes_each, const struct far_way *way)
+{
+    if (o->type != TYPE_STREAM)
+        return;
+    struct far_way entries = *way;
+    entries.count = pass_nodes(x, o, t, way);
+    if (takes_each || !object_takes_span(o, entries.count))
+        far_way_go(x, o, SPACE_ENTRY, &entries);
 }

@@ -532,6 +532,17 @@ static bool reads_history_alone(const struct bytes *args, uint32_t arg_count)
     return true;
 }
 
+static bool delivery_goes_far(struct exec *x, struct object *o, struct far_way *way)
+{
+    struct stream_read r;
+    return stream_read_parse(x, &r) && way->key >= r.key && way->key < r.key + r.key_count &&
+           bytes_equal(x->args[way->key + r.key_count], BYTES(">")) &&
+           stream_delivery_goes_far(o, r.group, r.count, way);
+}
+
+static const struct far_walk far_delivery = {.is_likely = delivery_goes_far,
+                                             .run = stream_delivery_walk};
+
 const struct command stream_read_commands[] = {
     {.name = "xread", .run = xread, .arity = -4, .flags = CMD_READ | CMD_BLOCKING |
          CMD_MOVABLE_KEYS, .walks = true, .blocks_by_option = true,
@@ -543,6 +554,7 @@ const struct command stream_read_commands[] = {
      .keys = {KEY_WORD("STREAMS", 4, -1, 2, KEY_RO | KEY_ACCESS)},
      .probe = stream_probe_delivery,
      .write_walks = 1, .reads_much = reads_history_alone, .is_mostly_small = true,
+     .far_walk = &far_delivery,
      .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(M)",
      .makes_much = 1,
      .summary = "New or pending entries for a consumer of a group; may wait."},

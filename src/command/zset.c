@@ -9,6 +9,7 @@
 #include "base/panic.h"
 #include "command/block.h"
 #include "command/elements.h"
+#include "command/far_walk.h"
 #include "command/long_read.h"
 #include "command/patch.h"
 #include "command/pop.h"
@@ -491,6 +492,25 @@ static void bzmpop(struct exec *x)
         pop_multi(x, &zset, &m);
 }
 
+/* The key's row does not tell where the ends are: the reader begins at those of the last flush. */
+static bool pop_goes_far(struct exec *x, struct object *o, struct far_way *way)
+{
+    struct multi_pop m = {.at_second = x->command->run == zpopmax, .count = pop_count(x)};
+    const bool is_multi = x->command->run == zmpop || x->command->run == bzmpop;
+    if (is_multi && !multi_pop_parse(x, (uint32_t)x->command->keys[0].begin_at, pop_ends, &m))
+        return false;
+    return o->type == TYPE_ZSET &&
+           far_way_set(way, o, BYTES_NONE, m.at_second ? BACKWARD : FORWARD, m.count);
+}
+
+static void pop_walk(struct exec *x, struct object *o, const struct far_way *way)
+{
+    if (o->type == TYPE_ZSET)
+        far_way_go(x, o, SPACE_SCORE, way);
+}
+
+static const struct far_walk far_pop = {.is_likely = pop_goes_far, .run = pop_walk};
+
 static void blocking_pop(struct exec *x, enum direction direction)
 {
     struct wish wish = {.type = TYPE_ZSET, .first = 1, .count = x->arg_count - 2};
@@ -553,7 +573,7 @@ const struct command zset_commands[] = {
     {.name = "bzmpop", .run = bzmpop, .arity = -5, .flags = CMD_WRITE | CMD_BLOCKING |
          CMD_MOVABLE_KEYS,
      .keys = {KEY_COUNTED(2, KEY_RW | KEY_ACCESS | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_pop,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "7.0.0", .complexity = "O(K)",
      .makes_much = 1,
      .summary = "Pops from the first sorted set that has members, or waits."},
@@ -585,7 +605,7 @@ const struct command zset_commands[] = {
      .summary = "Adds to a member's score."},
     {.name = "zmpop", .run = zmpop, .arity = -4, .flags = CMD_WRITE | CMD_MOVABLE_KEYS,
      .keys = {KEY_COUNTED(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_pop,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "7.0.0", .complexity = "O(K)",
      .makes_much = 1,
      .summary = "Pops from the first sorted set that has members."},
@@ -595,13 +615,13 @@ const struct command zset_commands[] = {
      .summary = "The scores of several members."},
     {.name = "zpopmax", .run = zpopmax, .arity = -2, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_pop,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "5.0.0", .complexity = "O(log(N)*M)",
      .makes_much = 3,
      .summary = "Pops the members of highest score."},
     {.name = "zpopmin", .run = zpopmin, .arity = -2, .flags = CMD_WRITE | CMD_FAST,
      .keys = {KEY(1, KEY_RW | KEY_ACCESS | KEY_DELETE)},
-     .write_walks = 1,
+     .write_walks = 1, .far_walk = &far_pop,
      .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "5.0.0", .complexity = "O(log(N)*M)",
      .makes_much = 3,
      .summary = "Pops the members of lowest score."},

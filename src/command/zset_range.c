@@ -7,6 +7,7 @@
 #include "base/encode.h"
 #include "base/panic.h"
 #include "command/elements.h"
+#include "command/far_walk.h"
 #include "command/long_read.h"
 #include "command/patch.h"
 #include "command/rehearsal.h"
@@ -647,14 +648,14 @@ static bool parse_removal(struct exec *x, const struct object *o, struct selecti
 }
 
 /* Only ranks can be counted without the store. */
-static bool removal_goes_far(struct exec *x, struct object *o)
+static bool removal_goes_far(struct exec *x, struct object *o, struct far_way *)
 {
     struct selection s;
     return parse_removal(x, o, &s) &&
            (s.range.by != ZSET_BY_RANK || far_walk_is_long(o, count_by_rank(o, &s, 0)));
 }
 
-static void removal_walk(struct exec *x, struct object *o)
+static void removal_walk(struct exec *x, struct object *o, const struct far_way *)
 {
     struct selection s;
     struct zset_walk w;
@@ -670,7 +671,7 @@ static void removal_walk(struct exec *x, struct object *o)
     zset_walk_end(&w);
 }
 
-static const struct far_walk far_removal = {removal_goes_far, removal_walk};
+static const struct far_walk far_removal = {.is_likely = removal_goes_far, .run = removal_walk};
 
 const struct command zset_range_commands[] = {
     {.name = "zcount", .run = zcount, .arity = 4, .flags = CMD_READ | CMD_FAST, .walks = true,

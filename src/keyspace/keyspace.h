@@ -222,8 +222,10 @@ bool keyspace_walk_of_keys_may_be_cold(struct keyspace *k, uint32_t db);
  * the last flush left it: the writes since then decide where this one goes. */
 bool keyspace_write_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name,
                                 uint64_t bytes_max);
-/* The same for one that goes to rows which those writes have mostly left alone. */
-bool keyspace_old_rows_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name);
+/* The same for one that goes to rows which those writes have mostly left alone. knows_start: it
+ * begins behind the deleted rows. */
+bool keyspace_old_rows_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name,
+                                   bool knows_start);
 
 /* Where a consumer of a large queue goes on in the store's rows [lower, upper). Borrowed. */
 struct queue_place {

@@ -192,8 +192,13 @@ static bool read_in_rows(struct keyspace *k, struct bytes key, struct meta *meta
     return false;
 }
 
-/* all_gaps: those of a stream's groups count too, which are in no read's way. */
-static bool items_may_be_cold(struct keyspace *k, const struct meta *meta, bool all_gaps)
+enum heeded_gaps {
+    GAPS_NONE,
+    GAPS_OF_READS, /* not those of a stream's groups */
+    GAPS_ALL,
+};
+
+static bool items_may_be_cold(struct keyspace *k, const struct meta *meta, enum heeded_gaps gaps)
 {
     const bool is_stream = meta->type == TYPE_STREAM;
     const uint8_t space = is_stream ? SPACE_ENTRY : space_of_type((enum type)meta->type);
@@ -204,11 +209,11 @@ static bool items_may_be_cold(struct keyspace *k, const struct meta *meta, bool 
     item_key(bounds[1], meta->version, (uint8_t)(space + 1));
     if (!cache_walk_reads_store(k->cache, lower, upper))
         return false;
-    if (!is_stream || all_gaps) {
+    if (!is_stream || gaps == GAPS_ALL) {
         item_key(bounds[0], meta->version, 0);
         item_key(bounds[1], meta->version, UINT8_MAX);
     }
-    return !cache_has_gaps(k->cache, lower, upper);
+    return gaps == GAPS_NONE || !cache_has_gaps(k->cache, lower, upper);
 }
 
 bool keyspace_walk_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name)
@@ -216,7 +221,8 @@ bool keyspace_walk_may_be_cold(struct keyspace *k, uint32_t db, struct bytes nam
     struct meta meta;
     if (!read_in_rows(k, keyspace_row_key(k, db, name), &meta))
         return false;
-    return meta.type == TYPE_STRING ? lacks_chunks(k, &meta) : items_may_be_cold(k, &meta, false);
+    return meta.type == TYPE_STRING ? lacks_chunks(k, &meta)
+                                    : items_may_be_cold(k, &meta, GAPS_OF_READS);
 }
 
 bool keyspace_write_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name,
@@ -226,14 +232,15 @@ bool keyspace_write_may_be_cold(struct keyspace *k, uint32_t db, struct bytes na
     struct meta meta;
     return read_in_rows(k, key, &meta) && meta.type != TYPE_STRING &&
            meta.size_bytes <= bytes_max && !cache_is_dirty(k->cache, key) &&
-           items_may_be_cold(k, &meta, true);
+           items_may_be_cold(k, &meta, GAPS_ALL);
 }
 
-bool keyspace_old_rows_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name)
+bool keyspace_old_rows_may_be_cold(struct keyspace *k, uint32_t db, struct bytes name,
+                                   bool knows_start)
 {
     struct meta meta;
     return read_in_rows(k, keyspace_row_key(k, db, name), &meta) && meta.type != TYPE_STRING &&
-           items_may_be_cold(k, &meta, true);
+           items_may_be_cold(k, &meta, knows_start ? GAPS_NONE : GAPS_ALL);
 }
 
 void rows_ask(struct object *o, uint8_t space, struct bytes subkey)

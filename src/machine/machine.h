@@ -152,6 +152,8 @@ struct cold_walks {
 bool machine_reads_much(struct machine *m, const struct command *command, const struct request *r);
 /* Another one, whose keys' rows lead to no others. */
 bool machine_reads_keys_alone(const struct command *command, const struct request *r);
+/* It has a far walk, and enough arguments for that. */
+bool machine_may_walk_far(const struct command *command, const struct request *r);
 /* A command, or one of a transaction, is likely to walk far in a key whose row memory has. */
 bool machine_walks_far(struct machine *m, const struct request *r);
 void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks);

@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "base/panic.h"
+#include "command/far_walk.h"
 #include "command/keyspec.h"
 #include "keyspace/object.h"
 #include "machine/script.h"
@@ -13,6 +14,7 @@
  * many keys a good part has to be cold. */
 #define KEYS_LOOKED_AT 16
 #define ARGS_BYTES_MAX ((size_t)16 << 10)
+#define FAR_ARGS_BYTES_MAX ((size_t)1 << 20) /* a far walk is worth more */
 #define LIKE_WORDS_MAX 7
 
 uint64_t walks_seed(const struct machine *m, uint32_t rehearsal)
@@ -39,10 +41,11 @@ bool machine_reads_much(struct machine *m, const struct command *command, const 
 }
 
 /* Of a command with a far walk; false also where memory lacks its key. */
-static bool goes_far(struct machine *m, const struct command *command, const struct request *r)
+static bool goes_far(struct machine *m, const struct command *command, const struct request *r,
+                     struct far_way *way)
 {
     struct object o;
-    if (!object_probe_begin(m->keyspace, r->db, r->args[1], NULL, &o))
+    if (!object_probe_begin(m->keyspace, r->db, r->args[way->key], NULL, &o))
         return false;
     bool is_far = o.size_bytes >= FAR_KEY_BYTES;
     if (is_far) {
@@ -50,18 +53,27 @@ static bool goes_far(struct machine *m, const struct command *command, const str
         exec_begin(m, &x, r);
         x.command = command;
         x.reply = (struct reply){0};
-        is_far = command->far_walk->is_likely(&x, &o);
+        is_far = command->far_walk->is_likely(&x, &o, way);
     }
     object_probe_end(&o);
     return is_far;
+}
+
+bool machine_may_walk_far(const struct command *command, const struct request *r)
+{
+    return command->far_walk != NULL && ahead_write_walks(command, r);
 }
 
 static bool command_walks_far(struct machine *m, const struct request *r)
 {
     struct key_list keys;
     const struct command *command = command_find(r->args, r->arg_count, NULL);
-    return command != NULL && command->far_walk != NULL && ahead_keys(m, r, &keys) != NULL &&
-           goes_far(m, command, r);
+    if (command == NULL || !machine_may_walk_far(command, r) || ahead_keys(m, r, &keys) == NULL)
+        return false;
+    for (size_t i = 0; i < MIN(keys.count, KEYS_LOOKED_AT); i++)
+        if (goes_far(m, command, r, &(struct far_way){.key = keys.keys[i].position}))
+            return true;
+    return false;
 }
 
 bool machine_walks_far(struct machine *m, const struct request *r)
@@ -123,7 +135,8 @@ struct walk_finder {
     uint64_t seed;
     uint32_t *entry_reads; /* handed out so far; NULL: the request is in no entry */
     bool is_origins;       /* no other node reads the rows */
-    bool wants_scan, wants_far_walk;
+    bool wants_scan;
+    const struct far_way *way; /* of a far walk, or NULL */
 };
 
 /* All wait for the rehearsals of an entry. They are in vain for reads that workers take
@@ -147,8 +160,8 @@ static bool hand_out(struct machine *m, const struct command *command, const str
     struct rehearsal *rehearsal = rehearsal_new(&x, f->seed, 0);
     if (f->wants_scan)
         rehearsal_want_scan(rehearsal);
-    if (f->wants_far_walk)
-        rehearsal_want_far_walk(rehearsal);
+    if (f->way != NULL)
+        rehearsal_want_far_walk(rehearsal, f->way);
     return f->walks->take(f->walks->context, rehearsal);
 }
 
@@ -175,7 +188,7 @@ static bool is_cold_write(struct machine *m, const struct request *r, const stru
 {
     for (size_t i = 0; i < MIN(keys->count, KEYS_LOOKED_AT); i++) {
         const struct bytes name = r->args[keys->keys[i].position];
-        if (is_any_size ? keyspace_old_rows_may_be_cold(m->keyspace, r->db, name)
+        if (is_any_size ? keyspace_old_rows_may_be_cold(m->keyspace, r->db, name, false)
                         : keyspace_write_may_be_cold(m->keyspace, r->db, name, REHEARSED_KEY_BYTES))
             return is_short(r);
     }
@@ -205,10 +218,31 @@ static bool is_rehearsed(const struct command *write, const struct request *r, b
 }
 
 static bool is_far_walk(struct machine *m, const struct command *write, const struct request *r,
-                        const struct key_list *keys)
+                        struct far_way *way)
 {
-    return write->far_walk != NULL && !is_cold_write(m, r, keys, false) &&
-           is_cold_write(m, r, keys, true) && goes_far(m, write, r);
+    const struct bytes name = r->args[way->key];
+    const bool is_rehearsed_whole =
+        is_short(r) && keyspace_write_may_be_cold(m->keyspace, r->db, name, REHEARSED_KEY_BYTES);
+    return !is_rehearsed_whole && goes_far(m, write, r, way) &&
+           keyspace_old_rows_may_be_cold(m->keyspace, r->db, name, way->from_size > 0);
+}
+
+/* One for each key that needs it. Returns whether there was any; *wants_more as of_command(). */
+static bool of_far_walks(struct machine *m, const struct command *write, const struct request *r,
+                         const struct key_list *keys, struct walk_finder f, bool *wants_more)
+{
+    bool has_any = false;
+    if (write->far_walk == NULL || bytes_array_size(r->args, r->arg_count) > FAR_ARGS_BYTES_MAX)
+        return false;
+    for (size_t i = 0; i < MIN(keys->count, KEYS_LOOKED_AT) && *wants_more; i++) {
+        struct far_way way = {.key = keys->keys[i].position};
+        if (!is_far_walk(m, write, r, &way))
+            continue;
+        f.way = &way;
+        *wants_more = hand_out(m, write, r, &f);
+        has_any = true;
+    }
+    return has_any;
 }
 
 static bool of_write(struct machine *m, const struct command *write, struct request r,
@@ -217,10 +251,10 @@ static bool of_write(struct machine *m, const struct command *write, struct requ
     const bool is_before_log = f->walks->is_before_log;
     if (!is_rehearsed(write, &r, is_before_log))
         return true;
+    bool wants_more = true;
+    if (is_before_log && of_far_walks(m, write, &r, keys, *f, &wants_more))
+        return wants_more;
     struct walk_finder like = *f;
-    like.wants_far_walk = is_before_log && is_far_walk(m, write, &r, keys);
-    if (like.wants_far_walk)
-        return hand_out(m, write, &r, &like);
     const bool is_like_read = write->reads_like != NULL &&
                               !(ahead_write_walks(write, &r) && is_cold_write(m, &r, keys, false));
     const bool is_any_size = is_before_log && reads_much(write, r.args, r.arg_count);

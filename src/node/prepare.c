@@ -18,6 +18,7 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
+#include "command/far_walk.h"
 #include "keyspace/cache.h"
 #include "machine/entry.h"
 
@@ -233,9 +234,11 @@ static bool may_walk_far(struct shard *s, const struct request *r, const struct 
 {
     if (r->kind == REQ_EXEC)
         return machine_walks_far(s->machine, r);
-    return by->command != NULL && by->command->far_walk != NULL &&
-           (machine_walks_far(s->machine, r) ||
-            (by->pipelined == 0 && fetch_count_missing(s, r) > 0));
+    if (by->command == NULL || !machine_may_walk_far(by->command, r))
+        return false;
+    return machine_walks_far(s->machine, r) ||
+           (by->pipelined == 0 && !by->command->far_walk->is_seldom &&
+            fetch_count_missing(s, r) > 0);
 }
 
 static bool is_large(struct shard *s, const struct request *r, const struct write_source *by)

@@ -316,6 +316,32 @@ def a_reader_goes_ahead_of_who_consumes_a_large_queue() -> None:
             is_fetched(node, name, functools.partial(consume, name, 3, steps))
 
 
+def a_reader_brings_what_the_first_large_step_of_a_consumer_takes() -> None:
+    """No trail has begun yet, and the keys are too large for a rehearsal."""
+    count = 1000  # too few for a span
+    steps: dict[str, Callable[[], int]] = {
+        "LPOP": lambda: len(client.call("LPOP", "list", count)),
+        "BLMPOP": lambda: len(client.call("BLMPOP", 0, 2, "none", "list", "RIGHT", "COUNT", count)[1]),
+        "ZPOPMAX": lambda: len(client.call("ZPOPMAX", "zset", count)) // 2,
+        "XTRIM": lambda: client.call("XTRIM", "stream", "MINID", count + 1),
+        "XREADGROUP": lambda: len(client.call("XREADGROUP", "GROUP", "g", "c", "COUNT", count, "STREAMS", "stream", ">")[0][1]),
+    }
+
+    def step(name: str) -> None:
+        assert steps[name]() == count, name
+
+    def fill_with_group(client: Client) -> None:
+        fill_large(client)
+        client.call("XGROUP", "CREATE", "stream", "g", LARGE // 2)
+
+    with slow_node(fill_with_group, read_ms=None, cache_size="48mb") as node:
+        client = Client(node.address)
+        let_readers_rest(node, 0.5)  # the compaction of what was filled in
+        for name in steps:
+            let_readers_rest(node)
+            is_fetched_from_disk(node, name, functools.partial(step, name))
+
+
 def others_go_on_beside_a_small_write_that_waits_for_the_disk() -> None:
     """A stall of this machine may use up the time of the read, so there are several attempts."""
     def rounds_beside(number: int) -> int:
@@ -528,4 +554,5 @@ TESTS = [the_readers_fetch_the_keys_that_a_replica_lacks,
          members_that_are_popped_are_not_looked_up, all_nodes_fetch_the_rows_of_a_large_write_while_others_go_on,
          a_worker_reads_the_rows_of_what_was_deleted, a_reader_goes_ahead_of_who_consumes_a_large_queue,
          the_readers_fetch_the_keys_that_may_be_evicted, values_just_below_a_long_read_are_rehearsed_whole,
-         a_reader_scans_the_large_sources_of_a_write, a_reader_brings_all_rows_that_a_copy_reads]
+         a_reader_scans_the_large_sources_of_a_write, a_reader_brings_all_rows_that_a_copy_reads,
+         a_reader_brings_what_the_first_large_step_of_a_consumer_takes]
