@@ -159,7 +159,12 @@ void elements_draw_again(struct exec *x, struct object *o, uint8_t space, uint64
         draw_from_list(x, o, space, count, give);
         return;
     }
+    const struct cache *cache = keyspace_cache(x->keyspace);
+    const uint64_t work = cache_file_work(cache);
     for (uint64_t i = 0; i < count && !room_is_over(x); i++) {
+        /* A draw may pass megabytes of other elements, and the next one does so again. */
+        if (i > 0 && long_read_takes(x, cache_file_work(cache) - work, 0))
+            return;
         struct bytes subkey, value;
         object_random(o, space, x->chance, &subkey, &value);
         give(x, o, subkey, value);

@@ -463,6 +463,30 @@ static void a_range_becomes_long_where_long_entries_follow_short_ones(void **sta
     end(&w, &r, 1);
 }
 
+/* The reply is short, and so would be a walk over as many fields. */
+static void draws_become_long_by_what_they_pass(void **state)
+{
+    (void)state;
+    static uint8_t value[2000];
+    struct sw_world w;
+    struct sw_request r = {.slot.owner = "x"};
+    begin(&w);
+    for (uint32_t i = 0; i < 1000; i++) {
+        const struct bytes args[] = {BYTES("HSET"), BYTES("h"), bytes_of(&i, sizeof(i)),
+                                     bytes_of(value, sizeof(value))};
+        const struct request set = {
+            .kind = REQ_COMMAND, .args = args, .arg_count = ARRAY_COUNT(args)};
+        assert_true(shard_write(w.shard, &set, NULL));
+    }
+    forget_rows(&w);
+    sw_read(&w, &r, "HRANDFIELD h -5");
+    run_readers(&w);
+    assert_int_equal(w.shard->long_count, 1);
+    fetch_all(&w);
+    assert_int_equal(r.reply.size, strlen("*5\r\n") + 5 * strlen("$4\r\nname\r\n"));
+    end(&w, &r, 1);
+}
+
 static void large_reads_wait_with_their_connections_while_small_ones_go_on(void **state)
 {
     (void)state;
@@ -589,6 +613,7 @@ int main(void)
         cmocka_unit_test(a_worker_digests_the_state_of_its_moment),
         cmocka_unit_test(pending_entries_make_a_dump_long_and_no_range),
         cmocka_unit_test(a_range_becomes_long_where_long_entries_follow_short_ones),
+        cmocka_unit_test(draws_become_long_by_what_they_pass),
         cmocka_unit_test(large_reads_wait_with_their_connections_while_small_ones_go_on),
         cmocka_unit_test(reads_that_have_room_again_keep_no_cold_read_waiting),
         cmocka_unit_test(reads_of_all_kinds_get_room_in_the_order_in_which_they_came),
