@@ -7,9 +7,19 @@
 
 #define FAR_WALK_BYTES (FAR_KEY_BYTES / 4)
 
+static uint64_t bytes_of_some(const struct object *o, uint64_t count)
+{
+    return count * (o->size_bytes / MAX(object_count(o), 1));
+}
+
 bool far_walk_is_long(const struct object *o, uint64_t count)
 {
-    return count * (o->size_bytes / MAX(object_count(o), 1)) >= FAR_WALK_BYTES;
+    return bytes_of_some(o, count) >= FAR_WALK_BYTES;
+}
+
+bool far_way_is_long(const struct object *o, uint64_t count)
+{
+    return count > 1 && bytes_of_some(o, count) >= FAR_KEY_BYTES;
 }
 
 bool far_way_set(struct far_way *way, const struct object *o, struct bytes from,
@@ -21,7 +31,7 @@ bool far_way_set(struct far_way *way, const struct object *o, struct bytes from,
     way->from_size = (uint8_t)from.size;
     if (from.size > 0)
         memcpy(way->from, from.data, from.size);
-    return way->count > 1 && far_walk_is_long(o, way->count);
+    return far_way_is_long(o, way->count);
 }
 
 void far_way_go(struct exec *x, struct object *o, uint8_t space, const struct far_way *way)

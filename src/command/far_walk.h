@@ -22,17 +22,20 @@ struct far_way {
 
 /* Both functions get keys of any type and unchecked arguments; replies go nowhere. */
 struct far_walk {
+    command_condition *is_asked; /* its arguments allow one, at a glance; NULL: always */
     /* Within a probe of way->key: the walk may come to many rows of the last flush. It fills in
      * what run needs. */
     bool (*is_likely)(struct exec *x, struct object *o, struct far_way *way);
     /* Reads those rows, while rehearsal_goes_on(). */
     void (*run)(struct exec *x, struct object *o, const struct far_way *way);
-    bool is_seldom; /* too seldom for a write to wait only to learn the size of its key */
+    bool is_seldom; /* so only a lone write is looked at, and only if memory has its key */
 };
 
 /* So many elements of o are likely to take more than a few reads of the disk. */
 bool far_walk_is_long(const struct object *o, uint64_t count);
 
+/* The same of one step of a consumer. For smaller ones a trail does better (node/read_ahead.c). */
+bool far_way_is_long(const struct object *o, uint64_t count);
 /* For is_likely, of count elements at most: sets way, and returns whether that is long. */
 bool far_way_set(struct far_way *way, const struct object *o, struct bytes from,
                  enum direction direction, uint64_t count);

@@ -377,9 +377,14 @@ static void trim_walk(struct exec *x, struct object *o, const struct far_way *wa
         stream_trim_walk(x, o, &a.trim, a.refs == REFS_DELETED, way);
 }
 
+static bool may_name_limit(const struct bytes *args, uint32_t)
+{
+    return !bytes_equal(args[2], BYTES("*"));
+}
+
 static const struct far_walk far_trim = {.is_likely = trim_goes_far, .run = trim_walk};
 static const struct far_walk far_add = {
-    .is_likely = trim_goes_far, .run = trim_walk, .is_seldom = true};
+    .is_asked = may_name_limit, .is_likely = trim_goes_far, .run = trim_walk, .is_seldom = true};
 
 /* XDEL key id ... -> how many there were */
 static void xdel(struct exec *x)

@@ -107,13 +107,17 @@ bool stream_delivery_goes_far(struct object *o, struct bytes group, uint64_t cou
 {
     struct stream s;
     struct stream_group g;
-    if (!as_stream(o, &s) || !group_find(&s, group, &g) || stream_id_compare(g.last, s.last) >= 0)
+    const uint64_t most = count > 0 ? MIN(count, object_count(o)) : object_count(o);
+    if (!far_way_is_long(o, most) || !as_stream(o, &s))
+        return false;
+    if (!group_find(&s, group, &g)) /* it is asked again when the group's row has come */
+        return s.group_count > 0 && object_lacks(o, SPACE_GROUP, group);
+    if (stream_id_compare(g.last, s.last) >= 0)
         return false;
     const uint64_t lag = g.entries_read != ENTRIES_READ_UNKNOWN
                              ? s.added - (uint64_t)g.entries_read
                              : object_count(o) - guess_before(&s, g.last);
-    return goes_far_from(&s, g.last, count > 0 ? count : UINT64_MAX, way) &&
-           far_walk_is_long(o, MIN(lag, way->count));
+    return goes_far_from(&s, g.last, most, way) && far_way_is_long(o, MIN(lag, most));
 }
 
 void stream_delivery_walk(struct exec *x, struct object *o, const struct far_way *way)
@@ -132,7 +136,7 @@ bool stream_trim_goes_far(struct object *o, const struct stream_trim *t, bool is
     if (t->by == TRIM_MAXLEN)
         most -= MIN(most, t->maxlen);
     else if (stream_id_compare(t->minid, s.first) <= 0 ||
-             (is_routine && !far_walk_is_long(o, guess_before(&s, t->minid))))
+             (is_routine && !far_way_is_long(o, guess_before(&s, t->minid))))
         return false;
     return goes_far_from(&s, s.first, t->limit > 0 ? MIN(most, t->limit) : most, way);
 }

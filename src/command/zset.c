@@ -509,7 +509,13 @@ static void pop_walk(struct exec *x, struct object *o, const struct far_way *way
         far_way_go(x, o, SPACE_SCORE, way);
 }
 
-static const struct far_walk far_pop = {.is_likely = pop_goes_far, .run = pop_walk};
+static bool has_count(const struct bytes *, uint32_t arg_count)
+{
+    return arg_count > 2;
+}
+
+static const struct far_walk far_pop = {
+    .is_asked = has_count, .is_likely = pop_goes_far, .run = pop_walk};
 
 static void blocking_pop(struct exec *x, enum direction direction)
 {

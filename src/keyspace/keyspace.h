@@ -211,6 +211,8 @@ struct element_names {
 /* The row of a key, by its internal database number; if that is there, those of elements. */
 void keyspace_tell_missing(struct keyspace *k, uint32_t number, struct bytes name,
                            struct element_names elements, const struct missing_rows *missing);
+/* Only the store can tell whether there is such a key. */
+bool keyspace_lacks(struct keyspace *k, uint32_t db, struct bytes name);
 /* A key that was asked for, once it has come, most likely has rows of its own. */
 bool keyspace_seems_in_rows(struct keyspace *k, uint32_t asked);
 /* A walk over the elements or chunks of a key, whose row this reads, or over the keys of db, may

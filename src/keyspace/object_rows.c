@@ -170,6 +170,11 @@ bool object_lacks(struct object *o, uint8_t space, struct bytes subkey)
     return cache_lacks(o->keyspace->cache, rows_key(o, space, subkey));
 }
 
+bool keyspace_lacks(struct keyspace *k, uint32_t db, struct bytes name)
+{
+    return cache_lacks(k->cache, keyspace_row_key(k, db, name));
+}
+
 static bool lacks_chunks(struct keyspace *k, const struct meta *string)
 {
     const uint64_t chunks = (string->count + CHUNK_SIZE - 1) / CHUNK_SIZE;

@@ -152,10 +152,11 @@ struct cold_walks {
 bool machine_reads_much(struct machine *m, const struct command *command, const struct request *r);
 /* Another one, whose keys' rows lead to no others. */
 bool machine_reads_keys_alone(const struct command *command, const struct request *r);
-/* It has a far walk, and enough arguments for that. */
+/* It has a far walk, and its arguments allow that. */
 bool machine_may_walk_far(const struct command *command, const struct request *r);
-/* A command, or one of a transaction, is likely to walk far in a key whose row memory has. */
-bool machine_walks_far(struct machine *m, const struct request *r);
+/* A command, or one of a transaction, is likely to walk far. is_alone: it is in no pipeline, and
+ * may wait for the row of its key only to find that out. */
+bool machine_walks_far(struct machine *m, const struct request *r, bool is_alone);
 void machine_tell_walks(struct machine *m, const struct request *r, const struct cold_walks *walks);
 void machine_tell_entry_walks(struct machine *m, struct bytes payload,
                               const struct cold_walks *walks);

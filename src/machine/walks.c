@@ -61,28 +61,34 @@ static bool goes_far(struct machine *m, const struct command *command, const str
 
 bool machine_may_walk_far(const struct command *command, const struct request *r)
 {
-    return command->far_walk != NULL && ahead_write_walks(command, r);
+    const struct far_walk *far = command->far_walk;
+    return far != NULL && ahead_write_walks(command, r) &&
+           (far->is_asked == NULL || far->is_asked(r->args, r->arg_count));
 }
 
-static bool command_walks_far(struct machine *m, const struct request *r)
+static bool command_walks_far(struct machine *m, const struct request *r, bool is_alone)
 {
     struct key_list keys;
     const struct command *command = command_find(r->args, r->arg_count, NULL);
-    if (command == NULL || !machine_may_walk_far(command, r) || ahead_keys(m, r, &keys) == NULL)
+    if (command == NULL || !machine_may_walk_far(command, r) ||
+        (command->far_walk->is_seldom && !is_alone) || ahead_keys(m, r, &keys) == NULL)
         return false;
-    for (size_t i = 0; i < MIN(keys.count, KEYS_LOOKED_AT); i++)
-        if (goes_far(m, command, r, &(struct far_way){.key = keys.keys[i].position}))
+    for (size_t i = 0; i < MIN(keys.count, KEYS_LOOKED_AT); i++) {
+        struct far_way way = {.key = keys.keys[i].position};
+        if (goes_far(m, command, r, &way) || (is_alone && !command->far_walk->is_seldom &&
+                                              keyspace_lacks(m->keyspace, r->db, r->args[way.key])))
             return true;
+    }
     return false;
 }
 
-bool machine_walks_far(struct machine *m, const struct request *r)
+bool machine_walks_far(struct machine *m, const struct request *r, bool is_alone)
 {
     struct request command = request_without_client(r);
-    bool is_far = r->kind == REQ_COMMAND && command_walks_far(m, &command);
+    bool is_far = r->kind == REQ_COMMAND && command_walks_far(m, &command, is_alone);
     for (uint32_t i = 1; r->kind == REQ_EXEC && i < r->arg_count && !is_far; i++)
-        is_far =
-            exec_decode_command(r->args[i], &m->arena, &command) && command_walks_far(m, &command);
+        is_far = exec_decode_command(r->args[i], &m->arena, &command) &&
+                 command_walks_far(m, &command, false);
     arena_reset(&m->arena);
     return is_far;
 }
@@ -232,7 +238,8 @@ static bool of_far_walks(struct machine *m, const struct command *write, const s
                          const struct key_list *keys, struct walk_finder f, bool *wants_more)
 {
     bool has_any = false;
-    if (write->far_walk == NULL || bytes_array_size(r->args, r->arg_count) > FAR_ARGS_BYTES_MAX)
+    if (!machine_may_walk_far(write, r) ||
+        bytes_array_size(r->args, r->arg_count) > FAR_ARGS_BYTES_MAX)
         return false;
     for (size_t i = 0; i < MIN(keys->count, KEYS_LOOKED_AT) && *wants_more; i++) {
         struct far_way way = {.key = keys->keys[i].position};

@@ -18,7 +18,6 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
-#include "command/far_walk.h"
 #include "keyspace/cache.h"
 #include "machine/entry.h"
 
@@ -229,16 +228,10 @@ static bool may_read_much(struct shard *s, const struct request *r, const struct
     return by->pipelined == 0 || !by->command->is_mostly_small || fetch_count_missing(s, r) == 0;
 }
 
-/* Nor does a pipeline wait for a key only to learn its size. */
 static bool may_walk_far(struct shard *s, const struct request *r, const struct write_source *by)
 {
-    if (r->kind == REQ_EXEC)
-        return machine_walks_far(s->machine, r);
-    if (by->command == NULL || !machine_may_walk_far(by->command, r))
-        return false;
-    return machine_walks_far(s->machine, r) ||
-           (by->pipelined == 0 && !by->command->far_walk->is_seldom &&
-            fetch_count_missing(s, r) > 0);
+    return (r->kind == REQ_EXEC || (by->command != NULL && machine_may_walk_far(by->command, r))) &&
+           machine_walks_far(s->machine, r, by->pipelined == 0);
 }
 
 static bool is_large(struct shard *s, const struct request *r, const struct write_source *by)

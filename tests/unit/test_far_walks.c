@@ -18,7 +18,7 @@
 
 #define CLIENT 7
 #define ELEMENTS 4000
-#define PADDING 100 /* bytes of each: the keys are above FAR_KEY_BYTES */
+#define PADDING 400 /* bytes of each: the keys are above FAR_KEY_BYTES */
 #define WORDS_MAX 32
 
 /* A word "#n" stands for the n-th element. Valid until the next call. */
@@ -156,7 +156,7 @@ static uint32_t steps_on_way(struct sw_world *w, const struct request *r, const 
     return steps.count;
 }
 
-#define NODE_ENTRIES 36 /* of x */
+#define NODE_ENTRIES 9 /* of x */
 #define WITH_NODES(entries) ((entries) + (entries) / NODE_ENTRIES)
 
 static const struct {
@@ -275,7 +275,6 @@ static void a_consumer_that_takes_little_has_no_far_walk(void **state)
                                         "xreadgroup GROUP g c COUNT 900 STREAMS x 0",
                                         "xreadgroup GROUP near c STREAMS x >",
                                         "xreadgroup GROUP uncounted c STREAMS x >",
-                                        "xreadgroup GROUP none c STREAMS x >",
                                         "xtrim x MAXLEN 3990",
                                         "xtrim x MINID 1",
                                         "xtrim x MAXLEN ~ 0 LIMIT 50",
@@ -287,7 +286,7 @@ static void a_consumer_that_takes_little_has_no_far_walk(void **state)
     begin(&w);
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
         const struct request r = request_of(texts[i]);
-        if (machine_walks_far(shard_machine(w.shard), &r))
+        if (machine_walks_far(shard_machine(w.shard), &r, true))
             fail_msg("%s goes far", texts[i]);
     }
     sw_clear(&w);
@@ -365,8 +364,21 @@ static void only_a_lone_write_waits_to_learn_the_size_of_its_key(void **state)
     assert_true(waits_as(&w, "lrem l 0 none", 0));
     assert_int_equal(fetched_rows(&w), 2); /* the key, and a rehearsal */
     change_keys(&w);
+    assert_false(waits_as(&w, "xadd x MAXLEN 5 * f v", 1));
     assert_true(waits_as(&w, "lrem l 0 none", 1));
     assert_int_equal(fetched_rows(&w), 1);
+    sw_clear(&w);
+}
+
+static void a_delivery_waits_for_its_group_and_then_for_its_way(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin_cold(&w);
+    change_keys(&w);
+    assert_true(waits(&w, "xreadgroup GROUP g c COUNT 900 STREAMS x >"));
+    assert_int_equal(w.shard->rehearsals.begun, 1);
+    assert_int_equal(w.prepared_count, 1);
     sw_clear(&w);
 }
 
@@ -455,7 +467,7 @@ static void a_far_walk_bears_any_key_and_any_arguments(void **state)
                 args[way.key + 1] = bytes_from_string(words[k / ARRAY_COUNT(words)]);
                 args[way.key + 2] =
                     bytes_from_string(words[k % ARRAY_COUNT(words)]);
-                machine_walks_far(shard_machine(w.shard), &r);
+                machine_walks_far(shard_machine(w.shard), &r, true);
                 assert_in_range(steps_on_way(&w, &r, &way, 5), 0, 6);
             }
     assert_int_equal(keyspace_digest(shard_keyspace(w.shard)), digest);
@@ -473,6 +485,7 @@ int main(void)
         cmocka_unit_test(a_search_for_a_large_value_has_a_far_walk),
         cmocka_unit_test(a_trim_that_copies_reads_only_what_it_keeps),
         cmocka_unit_test(only_a_lone_write_waits_to_learn_the_size_of_its_key),
+        cmocka_unit_test(a_delivery_waits_for_its_group_and_then_for_its_way),
         cmocka_unit_test(a_small_transaction_waits_for_a_far_walk),
         cmocka_unit_test(far_walks_that_need_no_disk_pause_for_their_key_alone),
         cmocka_unit_test(a_far_walk_bears_any_key_and_any_arguments),
