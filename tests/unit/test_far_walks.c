@@ -439,8 +439,8 @@ static void far_walks_that_need_no_disk_pause_for_their_key_alone(void **state)
 static void a_far_walk_bears_any_key_and_any_arguments(void **state)
 {
     (void)state;
-    static const char *const names[] = {"l",      "z",   "a",     "x",   "t", "small",
-                                        "packed", "few", "short", "none"};
+    static const char *const names[] = {"l",     "z",      "a",   "x",     "t",
+                                        "small", "packed", "few", "short", "none"};
     static const char *const words[] = {"0",
                                         "-1",
                                         "",
@@ -465,8 +465,7 @@ static void a_far_walk_bears_any_key_and_any_arguments(void **state)
                     way.key++;
                 args[way.key] = bytes_from_string(names[n]);
                 args[way.key + 1] = bytes_from_string(words[k / ARRAY_COUNT(words)]);
-                args[way.key + 2] =
-                    bytes_from_string(words[k % ARRAY_COUNT(words)]);
+                args[way.key + 2] = bytes_from_string(words[k % ARRAY_COUNT(words)]);
                 machine_walks_far(shard_machine(w.shard), &r, true);
                 assert_in_range(steps_on_way(&w, &r, &way, 5), 0, 6);
             }
