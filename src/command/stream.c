@@ -367,7 +367,7 @@ static bool trim_goes_far(struct exec *x, struct object *o, struct far_way *way)
     struct add a;
     const bool is_add = x->command->run == xadd;
     return parse_add(x, &a, is_add) && a.refs != REFS_ACKED &&
-           stream_trim_goes_far(o, &a.trim, is_add, way);
+           stream_trim_goes_far(o, &a.trim, is_add || a.trim.approximate, way);
 }
 
 static void trim_walk(struct exec *x, struct object *o, const struct far_way *way)

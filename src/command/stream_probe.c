@@ -150,9 +150,11 @@ static uint64_t pass_nodes(struct exec *x, struct object *o, const struct stream
     struct stream_node n;
     uint64_t entries = 0;
     object_seek(o, &cursor, SPACE_NODE, bytes_of(way->from, way->from_size), BACKWARD);
-    const struct stream_id first = stream_node_next(&cursor, &n) ? n.first : STREAM_ID_MIN;
+    const bool has_node = stream_node_next(&cursor, &n);
     object_cursor_close(&cursor);
-    object_seek(o, &cursor, SPACE_NODE, stream_id_encode(first, key), FORWARD);
+    if (!has_node)
+        return 0;
+    object_seek(o, &cursor, SPACE_NODE, stream_id_encode(n.first, key), FORWARD);
     while (entries < way->count && rehearsal_goes_on(x) && stream_node_next(&cursor, &n) &&
            (t->by == TRIM_MAXLEN || stream_id_compare(n.first, t->minid) < 0))
         entries += n.count;
@@ -163,7 +165,7 @@ static uint64_t pass_nodes(struct exec *x, struct object *o, const struct stream
 void stream_trim_walk(struct exec *x, struct object *o, const struct stream_trim *t,
                       bool takes_each, const struct far_way *way)
 {
-    if (o->type != TYPE_STREAM)
+    if (o->type != TYPE_STREAM || object_count(o) == 0) /* it may have deleted rows without end */
         return;
     struct far_way entries = *way;
     entries.count = pass_nodes(x, o, t, way);

@@ -18,7 +18,7 @@ bool stream_delivery_goes_far(struct object *o, struct bytes group, uint64_t cou
                               struct far_way *way);
 void stream_delivery_walk(struct exec *x, struct object *o, const struct far_way *way);
 
-/* is_routine: each append may ask for it, so that mostly there is little to take. */
+/* is_routine: it may come with each append, so that mostly there is little to take. */
 bool stream_trim_goes_far(struct object *o, const struct stream_trim *t, bool is_routine,
                           struct far_way *way);
 /* takes_each: no entries go as a span. */

@@ -277,6 +277,7 @@ static void a_consumer_that_takes_little_has_no_far_walk(void **state)
                                         "xreadgroup GROUP uncounted c STREAMS x >",
                                         "xtrim x MAXLEN 3990",
                                         "xtrim x MINID 1",
+                                        "xtrim x MINID ~ 5",
                                         "xtrim x MAXLEN ~ 0 LIMIT 50",
                                         "xtrim x MAXLEN 0 ACKED",
                                         "xadd x MINID ~ 50 * f v",
@@ -314,6 +315,22 @@ static void a_reader_begins_where_the_consumer_is_now(void **state)
         const struct request r = request_of(texts[i]);
         assert_int_equal(steps_of(&w, &r, UINT32_MAX), 1000 + 1);
     }
+    sw_clear(&w);
+}
+
+static void a_trim_has_no_way_in_a_stream_that_was_flushed_empty(void **state)
+{
+    (void)state;
+    struct sw_world w;
+    begin_cold(&w);
+    write_now(&w, "XTRIM x MAXLEN 0");
+    forget_rows(&w);
+    for (int i = 0; i < 1000; i++)
+        write_text(&w, NULL, "XADD x * f #0");
+    fetched_rows(&w);
+    const struct request r = request_of("xtrim x MAXLEN 0");
+    assert_true(machine_walks_far(shard_machine(w.shard), &r, true));
+    assert_int_equal(steps_of(&w, &r, UINT32_MAX), 0);
     sw_clear(&w);
 }
 
@@ -480,6 +497,7 @@ int main(void)
         cmocka_unit_test(a_write_that_stays_near_or_takes_all_does_not_wait),
         cmocka_unit_test(a_consumer_that_takes_little_has_no_far_walk),
         cmocka_unit_test(a_reader_begins_where_the_consumer_is_now),
+        cmocka_unit_test(a_trim_has_no_way_in_a_stream_that_was_flushed_empty),
         cmocka_unit_test(each_stream_of_a_delivery_has_its_walk),
         cmocka_unit_test(a_search_for_a_large_value_has_a_far_walk),
         cmocka_unit_test(a_trim_that_copies_reads_only_what_it_keeps),
