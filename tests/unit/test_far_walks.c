@@ -160,7 +160,7 @@ static uint32_t steps_on_way(struct sw_world *w, const struct request *r, const 
 #define WITH_NODES(entries) ((entries) + (entries) / NODE_ENTRIES)
 
 static const struct {
-    const char *text, *reply; /* how that begins */
+    const char *text, *reply; /* of a long one, how it begins */
     uint32_t rows;
 } far_writes[] = {
     {"lrem l 0 none", ":0\r\n", ELEMENTS},
@@ -225,14 +225,19 @@ static void each_far_walk_is_rehearsed_before_the_log_and_goes_as_far_as_its_wri
         turns(&w);
         assert_string_equal(sw_reply(&other), ":4001\r\n");
         assert_int_equal(w.prepared_count, 0);
-        fetched_rows(&w);
+        const bool names_rows = command_by_name(r.args[0])->probe != NULL ||
+                                strstr(far_writes[i].text, " none z ") != NULL;
+        assert_in_range(fetched_rows(&w), 1, names_rows ? 3 : 1);
         assert_int_equal(w.shard->rehearsals.begun, 1);
         assert_int_equal(w.prepared_count, 1);
         write_text(&w, &write, far_writes[i].text);
         fetched_rows(&w);
         assert_int_equal(w.shard->rehearsals.begun,
                          1 + (command_by_name(r.args[0])->reads_like != NULL));
-        assert_memory_equal(sw_reply(&write), far_writes[i].reply, strlen(far_writes[i].reply));
+        if (far_writes[i].reply[0] == ':' || far_writes[i].reply[0] == '+')
+            assert_string_equal(sw_reply(&write), far_writes[i].reply);
+        else
+            assert_memory_equal(sw_reply(&write), far_writes[i].reply, strlen(far_writes[i].reply));
         sw_request_clear(&other);
         sw_request_clear(&write);
         sw_clear(&w);
