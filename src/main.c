@@ -145,7 +145,7 @@ static int run(struct server *s)
         if (ready >= 0)
             tell_ready(ready);
         server_run(s);
-        result = s->is_outdated;
+        result = s->is_shut_out;
         if (s->wants_restart && s->config.is_from_stream) {
             log_error("server", "cannot start anew: start it again", "%s",
                       "reason=\"its settings came from a pipe or standard input\"");

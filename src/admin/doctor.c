@@ -77,9 +77,10 @@ static bool has_rival(const struct doctor *d)
 static void check_rival(struct doctor *d)
 {
     if (has_rival(d))
-        say(d, "stop the process on the copy, most likely this one, and leave the original "
-               "running; then look at RAFT DOCTOR on the original. For one more node: start it "
-               "with an empty directory, and RAFT ADD it",
+        say(d, "if this node has just moved from a machine that died: wait some seconds. Else stop "
+               "the process on the copy, most likely this one, unless it ends by itself, and leave "
+               "the original running. For one more node: start it with an empty directory, and "
+               "RAFT ADD it",
             "Two processes run as node %llu: one was started on a copy of the other's directory. "
             "Members refuse this one, and talk to the other.", U(node_id(d->s->node)));
 }
@@ -100,7 +101,7 @@ static void check_service(struct doctor *d)
                  "another node: RAFT REPLACE <its number> <its peer address>",
             "This node is quarantined: %s. It answers no command on data.",
             status->outlived ? "it runs on an older copy of its directory, and lacks what it has "
-                               "promised since; or a copy of its directory was started while it ran"
+                               "promised since; or a copy of its directory was started elsewhere"
                              : "its state differs from what a majority has");
     else if (status->digest_wrong != 0)
         say(d, "wait: it hands over leadership, then it is quarantined",

@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "base/prng.h"
 #include "check/check.h"
+#include "kv/disk.h"
 #include "machine/entry.h"
 
 struct position {
@@ -108,7 +109,8 @@ int check_recover(struct node_dir *n, bool confirmed)
         printf("Nothing was changed. To do it: the same with --yes\n");
         return 1;
     }
-    if (write_new(n, &e) != STATUS_OK)
+    if (write_new(n, &e) != STATUS_OK ||
+        disk_remove_in(n->disk, n->dir, COPY_FILE, &e) != STATUS_OK)
         return check_failed(&e);
     printf("Done. Start the node; then add others with RAFT ADD.\n");
     return 0;

@@ -19,6 +19,7 @@
 #define LOG_DIR "log"
 #define RESTORE_DIR "restore.part" /* beside it: what avow-check makes, until it is whole */
 #define QUARANTINE_FILE "quarantined" /* beside it: why the node does not serve */
+#define COPY_FILE "refused-as-copy"    /* beside it: the node that it is a copy of ran on */
 #define HEAL_FILE "heal"              /* beside it: the next start wipes log and state */
 #define LOG_PAYLOAD_MAX (64u << 20) /* bytes of one entry: far above what Raft proposes */
 

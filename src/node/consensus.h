@@ -115,6 +115,8 @@ void consensus_peer_build(struct consensus *c, uint64_t node, const struct peer_
 uint32_t consensus_level(const struct consensus *c);
 /* Whether this node and that one both vote, as far as we know. */
 bool consensus_votes_with(const struct consensus *c, uint64_t node);
+/* Whether who speaks as that node runs on an older copy of its directory (lives.h). */
+bool consensus_ignores(const struct consensus *c, uint64_t node);
 /* Whether a write of the log that becomes durable now lets something go on: a commit, a message.
  * Else it may be told with whatever comes next. */
 bool consensus_awaits_disk(const struct consensus *c);

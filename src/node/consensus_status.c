@@ -4,8 +4,7 @@
 
 #include <stdio.h>
 
-#define SILENT_US (5 * SECOND_US) /* each node says something to each every 2 s (pubsub_relay.c), */
-#define PROBING_LEVEL 21          /* if its build knows this feature level */
+#define PROBING_LEVEL 21 /* older builds may be silent for longer than PEER_SILENT_US */
 
 /* The system keeps up the connections of a process that hangs. Our leader is left to elections. */
 static bool is_alive(const struct consensus *c, const struct peer *p)
@@ -14,7 +13,7 @@ static bool is_alive(const struct consensus *c, const struct peer *p)
         return false;
     if (p->node == c->leader || (!is_leader(c) && p->build.level < PROBING_LEVEL))
         return true;
-    return c->now_us - MAX(p->heard_us, p->up_us) < SILENT_US;
+    return c->now_us - MAX(p->heard_us, p->up_us) < PEER_SILENT_US;
 }
 
 /* Followers say nothing to each other for long. Between them a connection that stands is contact:

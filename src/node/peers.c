@@ -79,6 +79,11 @@ bool consensus_votes_with(const struct consensus *c, uint64_t node)
            node_set_has(&c->config.incoming, node);
 }
 
+bool consensus_ignores(const struct consensus *c, uint64_t node)
+{
+    return lives_refuses(c, node);
+}
+
 /* The configurations that its log passes on its way are of before its time, and may know none of
  * those who feed it. */
 bool is_newcomer(const struct consensus *c)

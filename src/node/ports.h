@@ -36,6 +36,10 @@ struct peer_build {
     bool speaks_tls; /* with other nodes */
 };
 
+/* A peer that says nothing for so long hangs or is gone: from feature level 21 on each node says
+ * something to each other every 2 s (server/pubsub_relay.c). */
+#define PEER_SILENT_US UINT64_C(5000000)
+
 #define PEER_FAILURE_MAX 112
 /* How a peer begins its refusal, behind "ERR ", while another process has the dialer's place. */
 #define PEER_REFUSAL_RIVAL "two processes run as node "

@@ -235,6 +235,9 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
     (void)what;
     struct peer_conn *c = context;
     struct peers *p = c->peers;
+    if (c->state == CONN_UP && c->link == NULL &&
+        (p->consensus == NULL || !consensus_ignores(p->consensus, c->hello.from)))
+        c->heard_us = clock_boot_us();
     if (is_settled(c))
         conn_read(c);
     wake(p);
@@ -397,6 +400,7 @@ enum status peers_open(const struct peers_options *options, struct peers **peers
     p->build.speaks_tls |= p->tls != TLS_REPLICATION_NO;
     prng_seed(&p->prng, options->seed);
     p->wake = options->wake;
+    p->found_copy = options->found_copy;
     p->context = options->context;
     p->listeners = listeners;
     queue_init(&p->incoming);

@@ -44,6 +44,9 @@ struct peers_options {
     uint64_t seed;
     /* Something came or changed; a turn is due. Called in event handlers. */
     void (*wake)(void *context);
+    /* This process runs on a copy of a directory whose original runs: it has to end, and must not
+     * start again. why: what a peer said. Called once, in an event handler; may be NULL. */
+    void (*found_copy)(void *context, const char *why);
     void *context;
 };
 

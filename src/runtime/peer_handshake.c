@@ -18,9 +18,6 @@
 #include "node/wire.h"
 #include "runtime/peer_reply.h"
 
-#define TAKEN_BACK_US 2000000 /* who loses a connection and lives is back within this time */
-#define DEFENDED_US 60000000  /* bounded: behind a proxy a dead connection may never end */
-
 /* Parts of the handshake are written at once: no turn waits for them. May end c: then false. */
 static bool conn_say(struct peer_conn *c, const char *name, struct bytes argument)
 {
@@ -176,40 +173,6 @@ static struct peer_conn *older_of(const struct peer_conn *c)
     return NULL;
 }
 
-/* A node that comes again has given its old connection up, whether we have noticed or not. But two
- * processes on copies of one directory would replace each other without end: the one that was there
- * first takes its place back, and keeps it. */
-static void end_older(struct peer_conn *c)
-{
-    struct peer_conn *older = older_of(c);
-    if (older == NULL)
-        return;
-    c->replaced_us = clock_boot_us();
-    c->has_taken_back =
-        older->replaced_us != 0 && c->replaced_us - older->replaced_us < TAKEN_BACK_US;
-    peer_conn_end(older, false, "replaced");
-}
-
-/* Two processes cannot have one address; a node whose network comes and goes keeps its own. */
-static bool are_from_two_places(const struct peer_conn *a, const struct peer_conn *b)
-{
-    char one[64], other[64];
-    return !address_equal(&a->hello.announce, &b->hello.announce) ||
-           (peer_socket_their_host(a->stream.fd, one) &&
-            peer_socket_their_host(b->stream.fd, other) && strcmp(one, other) != 0);
-}
-
-static bool has_rival(const struct peer_conn *c, char why[static 200])
-{
-    const struct peer_conn *older = older_of(c);
-    if (older == NULL || !older->has_taken_back ||
-        clock_boot_us() - older->replaced_us >= DEFENDED_US || !are_from_two_places(c, older))
-        return false;
-    snprintf(why, 200, PEER_REFUSAL_RIVAL "%" PRIu64 ": stop the one whose directory is a copy",
-             c->hello.from);
-    return true;
-}
-
 static void conn_is_up(struct peer_conn *c)
 {
     c->state = CONN_UP;
@@ -258,8 +221,13 @@ static void take_proof(struct peer_conn *c, const struct peer_reply *r)
         conn_refuse(c, "wrong secret: all nodes of a cluster need the same cluster-secret");
         return;
     }
-    char rival[200];
-    if (has_rival(c, rival)) {
+    if (!peer_socket_their_host(c->stream.fd, c->source)) {
+        peer_conn_end(c, false, "the connection broke in the handshake");
+        return;
+    }
+    char rival[PEER_REFUSAL_MAX];
+    struct peer_conn *older = older_of(c);
+    if (older != NULL && rival_defends(older, c, rival)) {
         conn_refuse(c, rival);
         return;
     }
@@ -271,8 +239,10 @@ static void take_proof(struct peer_conn *c, const struct peer_reply *r)
     hello_prove(p->secret, PROOF_LISTENER, buf_bytes(&c->said), buf_bytes(&c->answered), mac);
     if (!conn_say(c, "AVOW.WELCOME", bytes_of(mac, sizeof(mac))))
         return;
-    end_older(c);
+    if (older != NULL) /* its node has given it up, whether we have noticed or not */
+        peer_conn_end(older, false, "replaced");
     conn_is_up(c);
+    c->heard_us = clock_boot_us();
 }
 
 void peer_handshake_judge_again(struct peer_conn *c)
@@ -385,6 +355,8 @@ static void take_welcome(struct peer_conn *c, const struct peer_reply *r)
     }
     conn_is_up(c);
     p->stats.connects++;
+    l->has_been_up = true;
+    l->contested_us = 0;
     l->backoff_ms = 0;
     memset(l->logged, 0, sizeof(l->logged));
     l->failure[0] = '\0';

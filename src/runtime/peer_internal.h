@@ -1,5 +1,5 @@
 /* peer_internal.h -- what the files of the peer channel share: peer.c (connections, listener),
- * peer_handshake.c, peer_link.c (whom to dial, and when) and peer_tls.c. */
+ * peer_handshake.c, peer_link.c (whom to dial, and when), peer_rival.c and peer_tls.c. */
 
 #ifndef RUNTIME_PEER_INTERNAL_H
 #define RUNTIME_PEER_INTERNAL_H
@@ -20,6 +20,7 @@
 #define HINTS_MAX 16
 #define PLACES_MAX (HINTS_MAX + 3) /* where a node is looked for: peer_link.c */
 #define PEER_TLS_PER_SECOND 64     /* handshakes that are accepted */
+#define PEER_REFUSAL_MAX 200       /* bytes of a reason */
 #define INCARNATIONS_MAX 64        /* nodes whose newest life is remembered */
 
 struct peer_reply;
@@ -49,8 +50,8 @@ struct peer_conn {
     struct buf out;
     bool is_dirty, waits_writable;
     bool meets_nobody; /* dialed: an empty node answered */
-    uint64_t replaced_us; /* accepted: when it replaced another of its link; 0: it did not */
-    bool has_taken_back;  /* that one had just done the same */
+    char source[64];   /* accepted and proven: the host that it comes from */
+    uint64_t heard_us; /* accepted: when it came up, or last brought bytes that are listened to */
     struct hello hello;            /* the dialer's */
     struct peer_build build;       /* dialed: the listener's */
     struct buf said, answered;     /* hello and challenge as encoded */
@@ -69,7 +70,9 @@ struct link {
     struct lookup_result found;    /* for dialed */
     uint32_t tried;                /* of those addresses, that of conn included */
     struct socket_address last_up; /* where address led when it was up last */
-    bool has_just_broken;
+    uint64_t dialed_us;            /* when the last attempt began */
+    uint64_t contested_us; /* since when it is refused for another process; 0: it is not */
+    bool has_been_up, has_just_broken;
     bool dials_plain;  /* who is there answered TLS with none, a moment ago */
     bool meets_older;  /* who is there knows the first version of the handshake only */
     uint32_t backoff_ms;
@@ -99,7 +102,9 @@ struct peers {
     uint32_t tls_accepted;
     struct prng prng;
     void (*wake)(void *context);
+    void (*found_copy)(void *context, const char *why);
     void *context;
+    bool is_copy; /* found_copy was called */
     struct consensus *consensus;
     struct peer_sockets listeners;
     struct event *acceptable[PEER_LISTENERS_MAX], *again; /* again: the listeners have rested */
@@ -143,6 +148,13 @@ void link_meets_older(struct peer_conn *c);
 void link_meets_plain(struct peer_conn *c);
 void link_free(struct link *l);
 void links_dial_now(struct peers *p, uint64_t to); /* it has shown that it is there */
+
+/* peer_rival.c */
+/* Whether c is refused, instead of replacing older, which is of the same node and channel. */
+bool rival_defends(const struct peer_conn *older, const struct peer_conn *c,
+                   char why[static PEER_REFUSAL_MAX]);
+void rival_note_failure(struct link *l, const char *why); /* of each attempt that fails */
+bool rival_is_suspected(const struct peers *p); /* this process may be the copy */
 
 /* peer_tls.c */
 /* c is connected: begins the TLS handshake. May end c. */

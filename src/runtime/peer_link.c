@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/panic.h"
@@ -195,6 +196,7 @@ static void link_dial(struct link *l)
     if (l->resolving != NULL)
         return;
     choose_place(l);
+    l->dialed_us = clock_boot_us();
     const bool has_just_broken = l->has_just_broken;
     l->has_just_broken = false;
     if (lookup_now(l->dialed.host, l->dialed.port, AI_NUMERICHOST, &l->found))
@@ -247,7 +249,11 @@ void link_lost(struct link *l, bool was_up, bool refused, const char *why)
     const struct timeval wait = peer_milliseconds(wait_ms);
     event_add(l->retry, &wait);
     const bool by_hint = place != PLACE_ADDRESS; /* says nothing of the node */
-    l->attempts = was_up ? 0 : l->attempts + 1;
+    rival_note_failure(l, why);
+    if (was_up)
+        l->attempts = 0;
+    else if (!rival_is_suspected(p)) /* else hints might lead copies to each other */
+        l->attempts++;
     if (p->consensus == NULL || (!was_up && (!refused || by_hint)))
         return;
     consensus_peer_event(p->consensus, l->to, l->channel, was_up ? PEER_BROKEN : PEER_REFUSED);

@@ -64,7 +64,8 @@ static enum status read_marks(struct directory *d, struct error *e)
     } files[] = {{QUARANTINE_FILE, &d->marks.quarantined},
                  {HEAL_FILE, &d->marks.heal},
                  {HEALED_FILE, &d->marks.healed},
-                 {FOUNDING_FILE, &d->marks.founding}};
+                 {FOUNDING_FILE, &d->marks.founding},
+                 {COPY_FILE, &d->marks.copy}};
     enum status status = STATUS_OK;
     for (size_t i = 0; status == STATUS_OK && i < ARRAY_COUNT(files); i++)
         status = disk_exists(disk_real(), d->config->dir, files[i].name, files[i].exists, e);
@@ -101,6 +102,30 @@ static void write_file(const struct directory *d, const char *name, const char *
 void directory_quarantine(const struct directory *d, const char *why)
 {
     write_file(d, QUARANTINE_FILE, why);
+}
+
+#define COPY_ADVICE                                                                                \
+    "For a cluster of its own with this data: avow-check recover DIR --new-cluster. For one more " \
+    "member: empty the directory, start the node, and RAFT ADD it"
+
+void directory_refuse_as_copy(const struct directory *d, const char *why)
+{
+    write_file(d, COPY_FILE, "this is a copy of a node that ran on elsewhere\n");
+    log_error("server", "this directory is a copy of a node that still runs: this process ends",
+              "dir=%s why=\"%s\" what_to_do=\"%s\"", d->config->dir, why, COPY_ADVICE);
+}
+
+/* While its original restarts, the others would take it for that. The mark goes with the log. */
+static enum status check_not_copy(struct directory *d, const struct log_identity *identity,
+                                  struct error *e)
+{
+    if (!d->marks.copy)
+        return STATUS_OK;
+    if (identity->node_id == 0)
+        return disk_remove_in(disk_real(), d->config->dir, COPY_FILE, e);
+    return fail(e, STATUS_INVALID,
+                "%.200s is a copy of a node that ran on elsewhere (file " COPY_FILE "). %s",
+                d->config->dir, COPY_ADVICE);
 }
 
 void directory_order_wipe(const struct directory *d)
@@ -286,6 +311,8 @@ enum status directory_open(struct directory *d, const struct node_options *optio
         status = wipe(d, e);
     if (status == STATUS_OK)
         status = open_stores(d, options, recovered, e);
+    if (status == STATUS_OK)
+        status = check_not_copy(d, identity, e);
     if (status != STATUS_OK) {
         advise_on_rights(d->config->dir, e);
         return status;

@@ -16,7 +16,7 @@ struct directory {
     struct log_store *log;
     struct state_store *state;
     struct marks {
-        bool quarantined, heal, healed, founding;
+        bool quarantined, heal, healed, founding, copy;
     } marks; /* which of these files it had at the start, or got during it */
 };
 
@@ -35,6 +35,7 @@ void directory_keep_hash_key(const struct directory *d, const struct log_identit
 
 /* For the next start, durably; they panic if the disk fails. */
 void directory_quarantine(const struct directory *d, const char *why);
+void directory_refuse_as_copy(const struct directory *d, const char *why); /* and logs it */
 void directory_order_wipe(const struct directory *d);
 void directory_founded(const struct directory *d);
 

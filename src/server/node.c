@@ -73,7 +73,7 @@ struct node {
     struct log_identity identity;
     atomic_bool is_introduced;
     atomic_bool wants_restart; /* digest.h: it is to be wiped */
-    atomic_bool is_outdated;   /* the cluster's feature level is above this build's */
+    atomic_bool is_shut_out;   /* see node_is_shut_out() */
 };
 
 /* --- clock ------------------------------------------------------------------------------------ */
@@ -189,16 +189,23 @@ bool node_wants_restart(const struct node *n)
            (n->shard != NULL && shard_later_boot(n->shard) != 0);
 }
 
-static void outdated(void *context)
+static void shut_out(void *context)
 {
     struct node *n = context;
-    atomic_store(&n->is_outdated, true);
+    atomic_store(&n->is_shut_out, true);
     loop_wake(n->options.loop);
 }
 
-bool node_is_outdated(const struct node *n)
+static void found_copy(void *context, const char *why)
 {
-    return atomic_load(&n->is_outdated);
+    struct node *n = context;
+    directory_refuse_as_copy(&n->dir, why);
+    shut_out(n);
+}
+
+bool node_is_shut_out(const struct node *n)
+{
+    return atomic_load(&n->is_shut_out);
 }
 
 static void wake(void *context)
@@ -236,6 +243,7 @@ static enum status open_peers(struct node *n, struct error *e)
             .build = {.level = config_level_max(n->config), .version = PACKAGE_VERSION},
             .seed = seed(),
             .wake = wake,
+            .found_copy = found_copy,
             .context = n,
         };
         status = peers_open(&options, &n->peers, e);
@@ -293,7 +301,7 @@ static enum status open_consensus(struct node *n, const struct log_recovered *re
         .introduced = introduced,
         .quarantined = quarantined,
         .heal = heal,
-        .outdated = outdated,
+        .outdated = shut_out,
         .context = n,
     };
     if (n->shard != NULL) {

@@ -38,8 +38,9 @@ enum status node_open(const struct node_options *options, struct node **node, st
 void node_start(struct node *n);
 /* Its directory is to be wiped: end, and start the process anew. */
 bool node_wants_restart(const struct node *n);
-/* Its build is too old for what its cluster has agreed upon: end. */
-bool node_is_outdated(const struct node *n);
+/* Its build is too old for what its cluster has agreed upon, or it is a copy of a node that runs:
+ * end, with an error. */
+bool node_is_shut_out(const struct node *n);
 /* Ends threads and loop; what is in the mailboxes is lost, as in a crash. */
 void node_close(struct node *n);
 

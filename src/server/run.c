@@ -62,7 +62,7 @@ void server_stop(struct server *s)
 
 static bool is_to_end(const struct server *s)
 {
-    return signals_seen > 0 || node_is_outdated(s->node);
+    return signals_seen > 0 || node_is_shut_out(s->node);
 }
 
 void run_heed_signals(struct server *s)
@@ -253,7 +253,7 @@ void server_run(struct server *s)
     node_start(s->node);
     while (!is_to_end(s) && !s->is_stopping && !node_wants_restart(s->node))
         step(s);
-    s->is_outdated = node_is_outdated(s->node);
+    s->is_shut_out = node_is_shut_out(s->node);
     s->wants_restart = node_wants_restart(s->node);
     if (!s->wants_restart) /* else what it has is worth nothing, or is in the log */
         end_in_order(s);

@@ -10,7 +10,6 @@ import threading
 import time
 
 from avow import Client, Cluster, ReplyError, Skipped, free_ports, is_sanitized, SERVER
-from snapshot_tests import log_says, wait_for
 
 
 def with_one_node(test):
@@ -325,52 +324,6 @@ def a_directory_of_another_node_does_no_harm():
         cluster.check_logs()
 
 
-def check_doctor_names_the_copy(copy):
-    wait_for("the doctor names no copy", lambda: copy.call("RAFT", "DOCTOR").startswith(b"1. Two processes run as node 2"))
-    wait_for("the copy keeps its leader", lambda: b"sees more" not in copy.call("RAFT", "DOCTOR"))
-    said = copy.call("RAFT", "DOCTOR")
-    assert not any(harm in said for harm in (b"REPLACE", b"recover", b"majority", b"is down")), said
-
-
-def a_copy_that_runs_beside_its_original_is_kept_out():
-    with Cluster(count=4, namespaces=False) as cluster:
-        first, original, third, copy = cluster.nodes
-        cluster.nodes.remove(copy)
-        cluster.form()
-        assert original.terminate() == 0
-        shutil.copytree(original.home, copy.home, dirs_exist_ok=True)
-        original.start()
-        cluster.wait_writable()
-        cluster.nodes.append(copy)
-        copy.start()
-        wait_for("the copy is not named", lambda: all(log_says(node, "two processes run as node 2") for node in (first, third)))
-        time.sleep(2)
-        lost = original.log_tail(100000).count("connection lost")
-        assert lost < 20, "%d connections were lost" % lost
-        assert original.call("INCR", "count") == 1
-        assert [node.call("GET", "count") for node in (first, third)] == [b"1", b"1"]
-        check_doctor_names_the_copy(copy)
-        cluster.check_logs()
-
-
-def a_copy_of_a_running_node_is_named_by_its_doctor():
-    """It counts as the later start, so it is not quarantined: it only finds no majority."""
-    with Cluster(count=4, namespaces=False) as cluster:
-        _, original, _, copy = cluster.nodes
-        cluster.nodes.remove(copy)
-        cluster.form()
-        original.pause()
-        shutil.copytree(original.home, copy.home, dirs_exist_ok=True)
-        original.resume()
-        cluster.wait_writable()
-        cluster.nodes.append(copy)
-        copy.start()
-        check_doctor_names_the_copy(copy)
-        said = original.call("RAFT", "DOCTOR")  # it is quarantined only if a peer has heard the copy before refusing it
-        assert (b"quarantined" in said) == (b"a copy of its directory was started" in said), said
-        assert b"Two processes" not in said, said
-
-
 def two_members_in_each_other_s_places_are_a_majority():
     """Each looks for the other where it is itself; nobody else is there to tell them."""
     with Cluster(namespaces=False) as cluster:
@@ -567,8 +520,6 @@ TESTS = [
     a_node_of_another_cluster_is_refused_and_both_live_on, a_wrong_secret_is_refused_and_said,
     a_directory_that_may_not_be_written_is_named, a_taken_peer_port_is_named,
     a_directory_of_another_cluster_does_no_harm, a_directory_of_another_node_does_no_harm,
-    a_copy_that_runs_beside_its_original_is_kept_out,
-    a_copy_of_a_running_node_is_named_by_its_doctor,
     two_members_in_each_other_s_places_are_a_majority, adding_what_cannot_be_added_ends_with_an_error_and_harms_nothing,
     a_member_that_slept_while_the_others_were_replaced_finds_its_way,
     requests_that_want_too_much_end_with_an_error, a_single_node_that_is_told_to_end_under_load_loses_nothing,

@@ -37,6 +37,11 @@ bool consensus_votes_with(const struct consensus *c, uint64_t node)
     return true;
 }
 
+bool consensus_ignores(const struct consensus *c, uint64_t node)
+{
+    return c->ignored == node;
+}
+
 void consensus_peer_build(struct consensus *c, uint64_t node, const struct peer_build *build)
 {
     (void)node;

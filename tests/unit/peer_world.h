@@ -16,6 +16,7 @@ struct consensus {
     struct peer_address told;
     uint64_t told_node, addresses;
     bool is_guess;
+    uint64_t ignored;        /* a node that runs on an older copy */
     uint32_t level;          /* in force */
     struct peer_build build; /* told last */
 };
