@@ -11,6 +11,7 @@
 
 #define ROW_FORMAT 1
 #define TELL_US SECOND_US /* who is refused is told again */
+#define HEARTBEATS_BEYOND 3 /* in a row show a loss; they have no checksum */
 
 /* What a WIRE_LIFE frame says. */
 struct said {
@@ -211,11 +212,11 @@ static void judge(struct consensus *c, raft_node from, const struct said *said)
 
 /* --- ourselves -------------------------------------------------------------------------------- */
 
-static void outlived(struct consensus *c, const struct said *said)
+static void outlived(struct consensus *c, uint64_t known_boot, raft_index lost)
 {
     log_error("consensus", "quarantined: this node runs on an older copy of its directory, others "
               "have heard later lives of it", "boot=%" PRIu64 " known_boot=%" PRIu64
-              " lost=%" PRIu64 " what_to_do=\"%s\"", c->boot, said->receiver.boot, said->lost,
+              " lost=%" PRIu64 " what_to_do=\"%s\"", c->boot, known_boot, lost,
               c->o.auto_heal ? "it heals itself (auto-heal yes)"
                              : "stop it; unless its original still runs: empty its directory, "
                                "RAFT REPLACE it by itself");
@@ -232,7 +233,22 @@ static void look_at_self(struct consensus *c, const struct said *said)
     raft_status(c->raft, &at);
     const bool has_lost = said->lost > at.last_index;
     if (!l->is_outlived && (has_lost || !descends(&l->own, l->marks, &said->receiver)))
-        outlived(c, said);
+        outlived(c, said->receiver.boot, said->lost);
+}
+
+/* A heartbeat commits only what we have acknowledged. */
+void lives_heartbeat(struct consensus *c, const struct raft_message *m, enum status taken)
+{
+    struct lives *l = &c->lives;
+    if (taken == STATUS_OK)
+        l->heartbeats_beyond = 0;
+    if (taken != STATUS_BAD_MESSAGE || l->is_outlived)
+        return;
+    struct raft_status at;
+    raft_status(c->raft, &at);
+    if (m->from == at.leader && m->commit_index > at.last_index &&
+        ++l->heartbeats_beyond == HEARTBEATS_BEYOND)
+        outlived(c, c->boot, m->commit_index);
 }
 
 /* --- frames ----------------------------------------------------------------------------------- */

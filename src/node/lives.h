@@ -12,7 +12,8 @@
  * receiver that it has heard of, in this life or an earlier one. Whoever does not descend from
  * what is known of it is not listened to, and told; it finds the same by its own marks, and is
  * quarantined. A leader that knows an entry to be acknowledged by a former life, which the log of
- * the new one does not reach, says so too.
+ * the new one does not reach, says so too. A machine that is set back with its memory goes on in
+ * the same life; it finds out by the heartbeats of a leader that counts on such an entry.
  *
  * A copy of a life that nobody who is there has heard of cannot be told from that life. */
 
@@ -27,6 +28,7 @@
 #define LIVES_KNOWN 64 /* other nodes; of those that are gone, some may be forgotten */
 
 struct consensus;
+struct raft_message;
 
 struct life {
     uint64_t incarnation; /* of the introduction: an emptied node that gets its id again has new */
@@ -49,6 +51,7 @@ struct lives {
     uint32_t known_count;
     bool is_unwritten; /* the row waits for room at the log writer */
     uint64_t told_us;
+    uint32_t heartbeats_beyond; /* the end of our log, in a row */
 };
 
 /* Begins a life: what earlier ones knew is in the row that they left. Writes it anew, durably. */
@@ -56,6 +59,8 @@ enum status lives_open(struct consensus *c, struct bytes row, struct error *e);
 void lives_introduced(struct consensus *c); /* this node was given its id just now */
 void lives_say(struct consensus *c, raft_node to, int channel); /* first on each connection */
 void lives_receive(struct consensus *c, raft_node from, struct bytes body);
+/* Of each heartbeat, with what the core made of it. */
+void lives_heartbeat(struct consensus *c, const struct raft_message *m, enum status taken);
 /* Whether who speaks there is not listened to, nor an older copy to anybody; but for some frames:
  * who it is, and that it wants to be healed. */
 bool lives_refuses(const struct consensus *c, raft_node from);

@@ -524,6 +524,8 @@ static void receive_raft(struct consensus *c, raft_node from, struct wire_raft *
         core_step(c, &(struct raft_input){.type = RAFT_RECEIVE, .message = m}, &first);
     if (status == STATUS_BAD_MESSAGE)
         c->frames_bad++;
+    if (m->type == RAFT_MSG_HEARTBEAT)
+        lives_heartbeat(c, m, status);
     if (first != 0)
         cache_received(c, raft, first);
 }

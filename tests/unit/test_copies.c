@@ -84,6 +84,49 @@ static void a_leader_knows_what_a_node_has_acknowledged_and_lost(void **state)
     net_free(n);
 }
 
+/* From a snapshot with its memory: the life is the same, and no LIFE frame shows anything. */
+static void a_node_that_is_set_back_within_its_life_finds_out(void **state)
+{
+    (void)state;
+    struct net *n = net_new(2);
+    net_set_auto_heal(n);
+    net_form(n, 3);
+    const int slot = (net_leader(n) + 1) % 3;
+    struct kv_mem_disk *copy = kv_mem_disk_copy(net_disk(n, slot), 7);
+    const struct lives lives = net_consensus(n, slot)->lives;
+    work(n);
+    net_crash(n, slot, KV_MEM_KILL);
+    net_set_disk(n, slot, copy);
+    net_start(n, slot, false);
+    net_consensus(n, slot)->lives = lives;
+    net_run(n, 2 * SECOND);
+    assert_false(lives_refuses(net_consensus(n, net_leader(n)), net_view(n, slot).node));
+    assert_true(is_quarantined(n, slot));
+    assert_true(net_is_to_heal(n, slot));
+    net_free(n);
+}
+
+static void one_damaged_heartbeat_sets_nobody_back(void **state)
+{
+    (void)state;
+    struct net *n = net_new(2);
+    net_form(n, 3);
+    const int slot = (net_leader(n) + 1) % 3;
+    struct consensus *c = net_consensus(n, slot);
+    const struct raft_message damaged = {
+        .type = RAFT_MSG_HEARTBEAT, .term = c->term, .commit_index = 1 << 30};
+    struct buf frame = {0};
+    wire_encode_raft(&frame, &(struct wire_raft_out){.message = &damaged});
+    for (uint64_t i = 1; i <= 5; i++) {
+        consensus_receive(c, c->leader, buf_bytes(&frame));
+        net_run(n, SECOND / 2);
+        assert_int_equal(c->frames_bad, i);
+    }
+    assert_false(is_quarantined(n, slot));
+    buf_clear(&frame);
+    net_free(n);
+}
+
 /* What it is there for waits for it: a voter is to be replaced by it, or more are wanted. */
 static void a_learner_on_an_older_copy_may_heal(void **state)
 {
@@ -221,6 +264,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_older_copy_is_known_by_who_has_heard_a_later_life),
         cmocka_unit_test(a_leader_knows_what_a_node_has_acknowledged_and_lost),
+        cmocka_unit_test(a_node_that_is_set_back_within_its_life_finds_out),
+        cmocka_unit_test(one_damaged_heartbeat_sets_nobody_back),
         cmocka_unit_test(a_learner_on_an_older_copy_may_heal),
         cmocka_unit_test(an_older_copy_does_not_count_as_alive),
         cmocka_unit_test(a_node_that_restarts_is_itself),
