@@ -152,7 +152,6 @@ static enum status write_new_cluster(struct new_dir *d, uint64_t clock_ms, struc
         entry_end_following(d->index + 1, clock_ms, &end);
         entries[count++] = (struct log_entry){d->term + 1, RAFT_DATA, buf_bytes(&end)};
     }
-    book_forget(&d->members.book, d->node); /* this may be another machine */
     members_alone(&d->members, d->node, &alone);
     entries[count++] = (struct log_entry){d->term + 1, RAFT_CONFIG, buf_bytes(&alone)};
     const struct log_hard_state hard = {.current_term = d->term + 1};

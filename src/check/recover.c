@@ -49,7 +49,8 @@ static void explain(const struct node_dir *n)
 
 void members_alone(const struct members *m, uint64_t self, struct buf *payload)
 {
-    struct members alone = *m; /* their addresses go: members_encode takes members' only */
+    struct members alone = *m;
+    alone.book = (struct address_book){0}; /* its own address too: this may be another machine */
     alone.config = (struct raft_config){.incoming = {.count = 1, .node = {self}}};
     alone.next_node = MAX(m->next_node, self + 1);
     members_encode(&alone, payload);

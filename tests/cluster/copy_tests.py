@@ -115,6 +115,23 @@ def images_of_all_nodes_end_and_harm_nobody() -> None:
         cluster.check_logs()
 
 
+def an_image_becomes_a_cluster_of_its_own() -> None:
+    """Without announce-host, the only address that it knows of itself is that of its original."""
+    with six_machines() as cluster:
+        members, (image, added, _) = form_three(cluster)
+        take_images(cluster, members[1:2], [image])
+        check(image, "recover", "--new-cluster", "--yes")
+        image.start("--announce-host", "")
+        cluster.wait_writable(nodes=[image])
+        assert image.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[0] == image.host.encode()
+        added.start()
+        cluster.add(added, through=image)
+        assert added.call("MGET", "formed", "probe") == [b"1", b"%d" % image.number]
+        assert members[0].call("GET", "probe") == b"2"
+        assert not any(log_says(node, "another cluster") for node in members)
+        cluster.check_logs()
+
+
 def images_do_not_find_each_other_while_a_member_is_down() -> None:
     """The search for that member would lead by the hints to its image, and two of them are a majority."""
     with six_machines() as cluster:
@@ -172,6 +189,7 @@ def a_node_moves_away_from_a_process_that_hangs() -> None:
 
 TESTS = [
     images_of_all_nodes_end_and_harm_nobody,
+    an_image_becomes_a_cluster_of_its_own,
     images_do_not_find_each_other_while_a_member_is_down,
     a_copy_of_before_the_last_start_is_kept_out,
     a_node_moves_away_from_a_process_that_hangs,
