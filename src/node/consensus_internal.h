@@ -226,7 +226,8 @@ void rounds_turn(struct consensus *c);
 
 /* consensus.c, consensus_open.c, consensus_status.c */
 void core_record(struct consensus *c); /* hands c->trace to the recorder */
-void learn_members(struct consensus *c, const struct members *m);
+void learn_introduced(struct consensus *c, const struct members *m);
+void learn_logged(struct consensus *c, const struct members *m); /* also of a snapshot */
 void members_said(struct consensus *c, raft_index index, const struct members *m);
 void consensus_become(struct consensus *c, const struct wire_introduce *introduce);
 void consensus_fill_status(struct consensus *c, struct consensus_status *status);

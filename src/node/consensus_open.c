@@ -31,16 +31,31 @@ static void opening_clear(struct opening *o)
 }
 
 /* What a node has said itself is newer than what a log says that may be of old times. */
-void learn_members(struct consensus *c, const struct members *m)
+static void learn_addresses(struct consensus *c, const struct members *m, bool replaces)
 {
     for (uint32_t i = 0; i < m->book.count; i++) {
         const struct address_entry *entry = &m->book.entries[i];
         if (entry->node == c->identity.node_id && c->o.transport.place != NULL)
             c->o.transport.place(c->o.transport.context, &entry->address);
-        if (!book_is_heard(&c->book, entry->node))
+        if (replaces ? !book_is_heard(&c->book, entry->node)
+                     : book_find(&c->book, entry->node) == NULL)
             book_set(&c->book, entry->node, &entry->address);
     }
     c->next_node = MAX(c->next_node, m->next_node);
+}
+
+void learn_introduced(struct consensus *c, const struct members *m)
+{
+    learn_addresses(c, m, true);
+}
+
+/* One without this node is older than its introduction. The address that it has of our leader may
+ * be that of a machine from which the cluster was restored. */
+void learn_logged(struct consensus *c, const struct members *m)
+{
+    struct raft_set all;
+    config_nodes(&m->config, &all);
+    learn_addresses(c, m, node_set_has(&all, c->identity.node_id));
 }
 
 /* A start and a newcomer pass all configurations of a log, which may name more nodes than the book
@@ -62,10 +77,10 @@ void members_said(struct consensus *c, raft_index index, const struct members *m
 {
     members_log_append(&c->said, index, m);
     forget_removed(c, &c->said.at[0].members);
-    learn_members(c, m);
+    learn_logged(c, m);
 }
 
-/* A restore ends the log with a configuration that has this node without an address. */
+/* A restore or recovery ends the log with a configuration that has this node without an address. */
 static void forget_place_of_backup(struct consensus *c, const struct members *m)
 {
     const raft_node self = c->identity.node_id;
@@ -271,7 +286,7 @@ static void learn_introduction(struct consensus *c)
     struct members m;
     if (!is_newcomer(c) || !members_decode(buf_bytes(&c->o.recovered->introduction), &m))
         return;
-    learn_members(c, &m);
+    learn_introduced(c, &m);
     peers_connect(c);
 }
 
@@ -395,7 +410,7 @@ void consensus_become(struct consensus *c, const struct wire_introduce *introduc
     struct opening o = {0};
     open_core(c, &o);
     peers_drop_inbound(c); /* it may be meant for whoever was at our address before */
-    learn_members(c, &introduce->members);
+    learn_introduced(c, &introduce->members);
     peers_connect(c);
     log_info("consensus", "introduced to a cluster", "node=%" PRIu64, introduce->node);
 }

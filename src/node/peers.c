@@ -596,7 +596,7 @@ static void receive_frame(struct consensus *c, raft_node from, struct bytes byte
     case WIRE_INTRODUCE: /* we know who we are, but perhaps not where the others are by now */
         if (f->introduce.node == c->identity.node_id && is_newcomer(c) &&
             memcmp(f->introduce.cluster_id, c->identity.cluster_id, 16) == 0) {
-            learn_members(c, &f->introduce.members);
+            learn_introduced(c, &f->introduce.members);
             peers_connect(c);
         }
         return;

@@ -506,7 +506,7 @@ void snapshot_receive_cut_done(struct consensus *c)
                                          .term = r->log_term, .config = &r->members.config});
     restart_delivery(c, r->index);
     members_log_install(&c->said, r->index, &r->members);
-    learn_members(c, &r->members);
+    learn_logged(c, &r->members);
     clock_seen(c, r->log_clock_ms);
     c->config_changed = true;
     c->status_due = true;

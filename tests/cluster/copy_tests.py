@@ -1,5 +1,6 @@
 """copy_tests.py -- processes on copies of the directories of a cluster that runs, as from images of its disks."""
 
+import os
 import shutil
 import time
 from pathlib import Path
@@ -119,6 +120,8 @@ def an_image_becomes_a_cluster_of_its_own() -> None:
     """Without announce-host, the only address that it knows of itself is that of its original."""
     with six_machines() as cluster:
         members, (image, added, _) = form_three(cluster)
+        for _ in range(20):  # a new member has to acknowledge entries while the old addresses are the newest in its log
+            members[0].call("SET", "large", os.urandom(1 << 20))
         take_images(cluster, members[1:2], [image])
         check(image, "recover", "--new-cluster", "--yes")
         image.start("--announce-host", "")
@@ -128,7 +131,7 @@ def an_image_becomes_a_cluster_of_its_own() -> None:
         cluster.add(added, through=image)
         assert added.call("MGET", "formed", "probe") == [b"1", b"%d" % image.number]
         assert members[0].call("GET", "probe") == b"2"
-        assert not any(log_says(node, "another cluster") for node in members)
+        assert not log_says(added, "node=2 address=" + members[1].host), added.log_tail(50)
         cluster.check_logs()
 
 

@@ -143,6 +143,33 @@ static void a_log_of_before_its_time_does_not_hide_them(void **state)
     teardown(&w);
 }
 
+static void pass_config(struct world *w, raft_index index, raft_node last, uint16_t base)
+{
+    struct buf payload = {0};
+    struct members m;
+    members_of(&payload, 4, last, base);
+    assert_true(members_decode(buf_bytes(&payload), &m));
+    members_said(w->consensus, index, &m);
+    peers_connect(w->consensus);
+    buf_clear(&payload);
+}
+
+/* They may have moved since, or have been restored on other machines. */
+static void addresses_of_before_its_time_replace_none(void **state)
+{
+    (void)state;
+    struct world w;
+    setup(&w);
+    restart(&w);
+    pass_config(&w, 1, 6, 200);
+    for (raft_node node = 4; node <= 6; node++)
+        assert_int_equal(w.dialed[node], 100 + node);
+    pass_config(&w, 2, SELF, 300);
+    for (raft_node node = 4; node <= 6; node++)
+        assert_int_equal(w.dialed[node], 300 + node);
+    teardown(&w);
+}
+
 static void once_the_log_has_the_node_it_alone_counts(void **state)
 {
     (void)state;
@@ -164,6 +191,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_node_that_died_before_its_log_came_finds_who_introduced_it),
         cmocka_unit_test(a_log_of_before_its_time_does_not_hide_them),
+        cmocka_unit_test(addresses_of_before_its_time_replace_none),
         cmocka_unit_test(once_the_log_has_the_node_it_alone_counts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
