@@ -582,7 +582,7 @@ static bool answer_is_overdue(const struct consensus *c, uint64_t asked_us)
 static bool end_if_unanswerable(struct consensus *c, struct change *change)
 {
     const struct peer *p = peer_find(c, change->node);
-    const struct peer_address *self = &c->o.self;
+    const struct peer_address *self = &c->o.self, *told = book_find(&c->book, c->identity.node_id);
     if (p == NULL || p->heard_us != 0 || !p->up[CHANNEL_CONTROL] ||
         !answer_is_overdue(c, MAX(p->up_us, change->catch_up_us)))
         return false;
@@ -597,8 +597,8 @@ static bool end_if_unanswerable(struct consensus *c, struct change *change)
                    " at %.80s:%u; check announce-host, announce-peer-port, bind and firewall of "
                    "node %" PRIu64 ", and ask again",
                    change->node, c->identity.node_id,
-                   self->host[0] != '\0' ? self->host : "<source address>", (unsigned)self->port,
-                   c->identity.node_id);
+                   told != NULL ? told->host : "<source address>",
+                   (unsigned)(told != NULL ? told : self)->port, c->identity.node_id);
     return true;
 }
 

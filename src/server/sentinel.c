@@ -192,11 +192,16 @@ static void tell_switch(struct server *s, void *context)
     struct cluster_node nodes[RAFT_NODES_MAX];
     struct sentinel *told = &s->sentinel;
     /* A leader may be heard before it is reached, and before the log has brought the members. */
-    if (cluster_nodes(s, nodes) == 0 || nodes[0].node != s->status.leader) {
+    const uint32_t count = cluster_nodes(s, nodes);
+    if (count == 0 || nodes[0].node != s->status.leader) {
         told->leader = 0;
         told->ask_again_us = s->now_us + ASK_AGAIN_US;
         return;
     }
+    for (uint32_t i = 1; told->has_led_alone && i < count; i++)
+        if (nodes[i].is_self)
+            snprintf(told->host, sizeof(told->host), "%s", nodes[i].host);
+    told->has_led_alone = nodes[0].is_self && *nodes[0].host == '\0';
     tell_address(s, &nodes[0], false);
     tell_address(s, &nodes[0], true);
     snprintf(told->host, sizeof(told->host), "%s", nodes[0].host);

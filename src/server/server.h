@@ -172,6 +172,7 @@ struct server {
         uint64_t leader;
         char host[256];   /* "": none was told yet */
         uint16_t ports[2]; /* without TLS, with it */
+        bool has_led_alone; /* this node, before it knew its host */
         uint64_t ask_again_us; /* the leader was no connected member */
         struct pubsub pubsub;  /* sentinel_open.h; other nodes are told nothing of it */
     } sentinel;

@@ -128,6 +128,10 @@ def an_announce_host_that_the_new_node_cannot_reach_is_named() -> None:
         assert "must reach node 1 at 127.0.0.2:%d; check announce-host" % (first.port + 10000) in told, told
         assert b"it can reach this node: announce-host" in first.call("RAFT", "DOCTOR")
         first.kill()
+        first.start("--announce-host", "")  # the address stays
+        cluster.wait_writable(nodes=[first])
+        assert refusal(first, "RAFT", "ADD", second.peer_address) == told
+        first.kill()
         first.start()
         cluster.add(second)
         cluster.wait_writable()
@@ -313,6 +317,17 @@ def a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is() -> None:
         assert told == switch(old.port, new.port), told
 
 
+def a_founder_that_announces_no_host_tells_of_its_successor() -> None:
+    """When it began to lead, it knew no address of its own."""
+    with Cluster(2, namespaces=False, options=[*ONE_LEADER, "--announce-host", ""], steady_disk=True) as cluster:
+        old, new = cluster.nodes
+        cluster.form()
+        listener = Client(old.address)
+        listener.call("SUBSCRIBE", "+switch-master")
+        assert old.call("RAFT", "TRANSFER", new.number) == b"OK"
+        assert listener.receive() == switch(old.port, new.port)
+
+
 def a_switch_is_told_over_tls_with_the_ports_of_tls() -> None:
     with Cluster(2, namespaces=False, options=[*ONE_LEADER, "--tls-auth-clients", "no"], steady_disk=True) as cluster:
         old, new = (Secure(cluster, node, cluster.directory + "/tls") for node in cluster.nodes)
@@ -398,4 +413,4 @@ TESTS = [a_node_restored_elsewhere_leaves_the_old_address, nodes_meet_on_any_add
          a_sentinel_client_with_a_password_passes_over_a_node_that_sheds,
          a_leader_that_is_heard_before_it_is_reached_is_told_when_it_is, a_cluster_is_formed_over_ipv6_with_the_commands_of_redis,
          a_switch_is_told_over_tls_with_the_ports_of_tls, cluster_forget_takes_the_id_of_a_node, a_follower_that_hangs_is_not_listed,
-         the_doctor_of_a_lone_or_removed_node_makes_nothing_up]
+         the_doctor_of_a_lone_or_removed_node_makes_nothing_up, a_founder_that_announces_no_host_tells_of_its_successor]
