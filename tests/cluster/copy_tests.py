@@ -190,10 +190,25 @@ def a_node_moves_away_from_a_process_that_hangs() -> None:
         cluster.check_logs()
 
 
+def the_secret_is_changed_node_by_node() -> None:
+    with Cluster(namespaces=False) as cluster:
+        cluster.form()
+        leader, (first, second) = cluster.leader(), cluster.followers()
+        for count, (node, serving) in enumerate([(first, leader), (second, first), (leader, leader)], 1):
+            assert node.terminate() == 0
+            node.start("--cluster-secret", "a new one")
+            cluster.wait_writable(nodes=[serving])
+            assert serving.call("INCR", "count") == count
+        cluster.check_equal()
+        check_unharmed(cluster.nodes, 3)
+        cluster.check_logs()
+
+
 TESTS = [
     images_of_all_nodes_end_and_harm_nobody,
     an_image_becomes_a_cluster_of_its_own,
     images_do_not_find_each_other_while_a_member_is_down,
     a_copy_of_before_the_last_start_is_kept_out,
     a_node_moves_away_from_a_process_that_hangs,
+    the_secret_is_changed_node_by_node,
 ]
