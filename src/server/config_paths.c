@@ -16,9 +16,9 @@ struct named_path {
 };
 
 /* Beside LOG_DIR and STATE_DIR. For most of them it is an order that something has the name. */
-static const char *const own_files[] = {"log.mark",      "apply.mark", "secret", "LOCK",
-                                        QUARANTINE_FILE, HEAL_FILE,    "healed", "founding",
-                                        COPY_FILE};
+static const char *const own_files[] = {"log.mark", "apply.mark",    "secret",
+                                        "LOCK",     QUARANTINE_FILE, HEAL_FILE,
+                                        "healed",   "founding",      COPY_FILE};
 
 /* --- comparing -------------------------------------------------------------------------------- */
 
