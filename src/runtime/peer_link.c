@@ -166,7 +166,8 @@ static bool find_source(const struct link *l, struct peer_address *source)
         if (c->state == CONN_UP && c->hello.from == l->to &&
             address_equal(&c->hello.announce, &l->address)) {
             *source = (struct peer_address){.port = l->address.port};
-            return peer_socket_their_host(c->stream.fd, source->host);
+            memcpy(source->host, c->source, sizeof(c->source));
+            return true;
         }
     }
     return false;
